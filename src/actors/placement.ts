@@ -8,7 +8,7 @@ import { violated } from "../internal/invariant.ts"
 import type { ActorKey, Field } from "../model/ActorKey.ts"
 import { partAt } from "../model/storable/Storable.ts"
 import type { Key, Part } from "../model/table/Key.ts"
-import { actorsPath, type Placement } from "../replicated/machine/partitions/Placement.ts"
+import type { Placement } from "../replicated/machine/partitions/Placement.ts"
 import { isRows } from "../replicated/machine/stored/Stored.ts"
 import type { Contract } from "./contract.ts"
 import { sampledKeys } from "./limits.ts"
@@ -21,17 +21,6 @@ const madeUp: { readonly [Type in Field["type"]]: ReadonlyArray<Part> } = {
 }
 
 const partsOf = (key: Key): ReadonlyArray<Part> => typeof key === "object" ? key : [key]
-
-const builtIns = ["return", "typeof", "null", "undefined", "true", "false", "Math", "Number", "String", "JSON"]
-
-/** Whether a function may name anything but its parameter. In doubt it says yes, which only costs a check. */
-export const usesHelpers = (source: string): boolean => {
-  const [, parameter, body] = /^(?:[\w\s]*\()?([\w\s{},:]*?)(?:\)|=>)([^]*)/.exec(source) ?? []
-  if (parameter === undefined || body === undefined) return true
-  const known = new Set([...builtIns, ...parameter.replaceAll(/\w+\s*:/g, "").split(/\W+/)])
-  const names = body.replaceAll(/(["'])[\w/:@.-]*\1|(?<!\.)\.\w+|\b\d\w*|\$\{/g, " ").matchAll(/[\p{ID_Continue}$]+/gu)
-  return names.some(([name]) => !known.has(name))
-}
 
 export const placementOf = ({ bucketOf, keys, partitionKey }: Contract): Placement => {
   const bucketOfKey = (json: string) => bucketOf(JSON.parse(json))
@@ -51,15 +40,14 @@ export const placementOf = ({ bucketOf, keys, partitionKey }: Contract): Placeme
   }
   return {
     bucketOfKey,
-    source: partitionKey?.toString(),
-    usesHelpers: partitionKey !== undefined && usesHelpers(partitionKey.toString()),
+    partitionKey,
     bucketOfRow: ([table, inner], key, row) =>
       table === "system" ? ofSystem(inner, partsOf(key), row) : bucketOf(keys.fromParts(partsOf(key))),
     sampleKeys: (state) => {
       const invented = madeUp.string.map((_, round) =>
         keys.fromParts(keys.fields.flatMap(({ type }, at) => Arr.rotate(madeUp[type], round + at).slice(0, 1)))
       )
-      const [actors, found] = [partAt(state, actorsPath), invented.filter<ActorKey>(Schema.is(keys.schema))]
+      const [actors, found] = [partAt(state, ["actors"]), invented.filter<ActorKey>(Schema.is(keys.schema))]
       if (isRows(actors, "Table")) {
         actors.contents.sample(sampledKeys, (key) => found.push(keys.fromParts(partsOf(key))))
       }

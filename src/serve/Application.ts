@@ -233,13 +233,14 @@ const campaignHere = Effect.fnUntraced(function* (name: string, work: Singleton,
   yield* Effect.provideService(campaign(name, withWhole, node), ReplicatedClient, whole.partitions?.home ?? whole)
 })
 
-/** Takes part in running the singletons until the scope closes. */
+/** Takes part in running the singletons, from when the node is `ready` until the scope closes. */
 export const runSingletons: (
   singletons: { readonly [name: string]: Singleton },
   node: NodeId,
   services?: Services,
+  ready?: Effect.Effect<unknown>,
 ) => Effect.Effect<void, never, ReplicatedClient | Scope.Scope> = Effect.fnUntraced(
-  function* (singletons, node, services = []) {
+  function* (singletons, node, services = [], ready = Effect.void) {
     const ofActors = services.filter(placementOf).flatMap(({ singletons = {} }) => Object.keys(singletons))
     const run = ([name, work]: [string, Singleton]) =>
       (ofActors.includes(name) ? campaignHere : campaign)(name, work, node)
@@ -248,7 +249,7 @@ export const runSingletons: (
     const all = Effect.forEach(Object.entries(singletons), run, { concurrency: "unbounded" })
     // Not a fiber of the scope, which would wait for it without a limit.
     yield* Effect.acquireRelease(
-      Effect.forkDetach(Effect.interruptible(all)),
+      Effect.forkDetach(Effect.interruptible(Effect.andThen(ready, all))),
       (fiber) => Effect.raceFirst(Fiber.interrupt(fiber), tooLate),
     )
   },

@@ -16,6 +16,7 @@ import * as Transport from "../replicated/client/Transport.ts"
 import * as Catalogs from "../replicated/machine/catalog.ts"
 import { Replica, ReplicatedClient } from "../replicated/mod.ts"
 import { problemWithServices } from "../replicated/replica/commands/manyLeaders.ts"
+import { LocalPartition } from "../replicated/replica/LocalPartition.ts"
 import { SqliteDisk } from "../storage/sqlite/serve.ts"
 import { Storage } from "../storage/Storage.ts"
 import {
@@ -179,7 +180,11 @@ export const routesOf = (options: Options, deferred: DeferredClient) =>
 
 /** The author's background work. It starts last, and stops first. */
 const singletonsOf = ({ services, settings, singletons }: Options) =>
-  singletons === undefined ? Layer.empty : Layer.effectDiscard(runSingletons(singletons, settings.node, services))
+  singletons === undefined ? Layer.empty : Layer.effectDiscard(Replica.use(({ partition }) => {
+    // A campaign that waits in a spare cluster would outlast its own lease.
+    const ready = partition instanceof LocalPartition ? partition.hasBuckets : undefined
+    return runSingletons(singletons, settings.node, services, ready)
+  }))
 
 /**
  * Starts a node. `fixed` is its protocol, if every member proposes in that. All settings are checked before the disk is
@@ -207,7 +212,7 @@ export const layer = (options: Options, fixed?: LogProtocol) =>
     const routes = yield* routesOf(options, deferred)
     return singletonsOf(options).pipe(
       Layer.provide(clients),
-      Layer.provide(Layer.effectDiscard(partitions?.run(services) ?? Effect.void)),
+      Layer.provide(Layer.effectDiscard(partitions?.run(services, settings) ?? Effect.void)),
       Layer.provide([Layer.succeed(OwnRoutes, routes), Layer.succeed(NodeServices, options.services)]),
       Layer.provide(deferred.connect),
       Layer.provideMerge(clientOf(settings, reach, isFixed)),

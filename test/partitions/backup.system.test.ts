@@ -1,11 +1,12 @@
 /** Backups of several partitions, and the commands that read them. */
 import { copyFileSync, readdirSync } from "node:fs"
 import process from "node:process"
-import { Effect, Fiber } from "effect"
+import { Effect, Fiber, Latch } from "effect"
 import { expect } from "vitest"
 import { Transaction } from "@synod/synod"
 import { each } from "../../src/replicated/client/partitions/each.ts"
 import * as Rows from "../../src/replicated/client/Rows.ts"
+import { beginSplit, reportOf } from "../../src/services/partitions/operator.ts"
 import { temporaryDirectory } from "../cli/program.ts"
 import {
   contractWith,
@@ -51,7 +52,8 @@ scenario("money that is under way in messages and transactions adds up after a r
   yield* Effect.raceFirst(load, Effect.forEach([zero, one], ({ flags }) => succeed("backup", set, ...flags)))
   expect(filesIn(set)).toHaveLength(3)
   const copies = [yield* restore(set, 0), yield* restore(set, 1)] as const
-  expect((yield* resume([copies[0]])).err).toContain("the buckets 128 to 255 have no owner")
+  expect((yield* resume([copies[0]])).err).toContain("with spaces between them")
+  expect((yield* resume([copies[1], one])).err).toContain("the buckets 0 to 127 have no owner")
   expect((yield* resume([...copies, one])).err).toContain("bucket 128 has two owners")
   // The partitions that a copy still lists are those of its source.
   const row = JSON.stringify({ actor: fourth, balance: 1 })
@@ -111,6 +113,18 @@ scenario("two backups with a transaction between them are noticed, although no m
   expect((yield* resume([yield* restore(late, 0), yield* restore(early, 1)])).err).toContain("of different moments")
 })
 
+scenario("orders about a transaction reach the partition that has replaced its home", function* () {
+  const [[zero, one], set, isOpen] = [yield* startTwo, newPath(), yield* Latch.make()]
+  yield* succeed("backup", set, ...zero.flags)
+  const calls = Effect.forEach([third, second], (key) => one.purse(key).Add({ amount: 7 }))
+  const endless = Transaction.run(Effect.all([calls, isOpen.open, Effect.never]))
+  yield* Effect.forkScoped(Effect.provide(endless, one.context))
+  yield* Effect.andThen(isOpen.await, one.stop)
+  expect((yield* resume([zero, yield* restore(set, 1)], "--accept-loss")).code).toBe(0)
+  const listed = succeed("transactions", "--json", "--partition", "0", ...zero.flags)
+  expect(yield* until(listed, (text) => /no longer knows|does not list/.test(text))).toContain("no longer knows")
+})
+
 /** Waits until `synod partitions` shows a state, which must make it exit with 1. */
 const notesInState = Effect.fnUntraced(function* (state: string, { flags }: Node) {
   const { err } = yield* until(synod("partitions", ...flags), ({ out }) => out.includes(state))
@@ -144,7 +158,7 @@ scenario("status and partitions say that a version does not fit the actors", fun
 
 const preflight = Effect.fnUntraced(function* (moved: ReadonlyArray<string>, ...flags: ReadonlyArray<string>) {
   const { fiber, said } = yield* launch(
-    [purses(contractWith((key) => moved.includes(key) ? first : key))],
+    [moved.length === 0 ? purses() : purses(contractWith((key) => moved.includes(key) ? first : key))],
     "preflight",
     ...flags,
   )
@@ -176,8 +190,19 @@ scenario("followers and preflight cover all partitions, or say that they do not"
     expect(yield* preflight([], ...source)).toMatch(/^Checked partition 0, .*\nChecked partition 1, .*\n.*\nexit 0$/)
     // No sample has this key, since it is younger than the split.
     expect(yield* preflight([fourth], ...source)).toMatch(
-      new RegExp(`FAILS.*"${fourth}" of actors in another.*exit 1`, "s"),
+      /FAILS.*another partitionKey.*exit 1/s,
     )
   }
   expect(yield* preflight(["Ann"], "--from", set)).toMatch(/FAILS.*another partitionKey/)
+})
+
+scenario("nodes with another token or secret get no actors", function* () {
+  const zero = yield* start("zero")
+  for (const setting of ["token", "secret"]) {
+    const spare = yield* start(setting, { partition: 1, [setting]: "y".repeat(32) })
+    yield* beginSplit(zero.client, spare.client)
+    const { problem } = yield* until(reportOf(zero.client), ({ problem, split }) => problem !== null || split === null)
+    expect(problem).toContain(`the new nodes have another "${setting}"`)
+    yield* succeed("partitions", "split", "0", "--undo", ...zero.flags)
+  }
 })

@@ -4,8 +4,6 @@ import { Array as Arr, Clock, Effect, Fiber, Schedule, Schema, Stream } from "ef
 import { Rpc, RpcGroup } from "effect/rpc"
 import { Actor, Live, Migration, ReplicatedClient, Transaction } from "@synod/synod"
 import { TestCluster } from "@synod/synod/testing"
-import { vi } from "vitest"
-import { Transfer } from "../../src/replicated/machine/partitions/Transfer.ts"
 import { TableInfo } from "../../src/replicated/wire/rows.ts"
 import type { Services } from "../../src/serve/services.ts"
 import { Partitions } from "../../src/services/partitions/contract.ts"
@@ -179,55 +177,20 @@ const withHelper = (homeOf: (key: string) => string) =>
 
 const [unchanged, movingOne] = [withHelper((key) => key), withHelper((key) => key === fourth ? first : key)]
 
-inCluster("a partition refuses a version whose helper would bring it an actor that another one has", function* () {
+inCluster("a changed helper is refused, although its actor does not exist yet and its partition is down", function* () {
   const account = yield* Account.client
-  // The actor is on the last page of keys.
-  yield* Effect.forEach(keysIn(128, 256, 600), (key) => account(key).Add({ amount: 5 }), { concurrency: 100 })
-  const last = keysIn(128, 256, 600).sort().at(-1)!
-  yield* deployAt(0, withHelper((key) => key === last ? first : key))
-  const { message } = yield* Effect.flip(account(first).Tell({ to: last, text: "hello" }))
-  expect(message).toContain(`would not find the actor "${last}" in partition 1`)
-  yield* deployAt(0, unchanged)
-  expect([yield* account(last).Balance(), yield* stored]).toEqual([5, 0])
-}, { partitions: 2, services: [unchanged] })
-
-inCluster("a node that starts while a partition is down serves after a while, and checks that one later", function* () {
-  const account = yield* Account.client
-  yield* Effect.andThen(account(fourth).Add({ amount: 5 }), at(1, crashAll))
-  yield* deployAt(0, movingOne)
-  expect((yield* Effect.flip(account(first).Balance())).message).toContain("is checking the partitionKey")
-  expect(yield* Effect.delay(account(first).Add({ amount: 1 }), "1 minute")).toBe(1)
-  yield* Effect.andThen(at(1, restartAll), Effect.sleep("15 seconds"))
-  expect((yield* Effect.flip(account(first).Balance())).message).toContain("would not find the actor")
-}, { partitions: 2, services: [unchanged] })
-
-inCluster("a second copy of an actor does not keep the earlier version from serving", function* () {
-  const account = yield* Account.client
-  yield* Effect.andThen(account(fourth).Add({ amount: 5 }), at(1, crashAll))
-  yield* Effect.andThen(deployAt(0, movingOne), Effect.sleep("70 seconds"))
-  yield* account(first).Tell({ to: fourth, text: "hello" })
-  yield* Effect.andThen(at(1, restartAll), deployAt(0, unchanged))
-  expect([yield* account(fourth).Balance(), yield* stored]).toEqual([5, 1])
-}, { partitions: 2, services: [unchanged] })
-
-inCluster("a sweep removes nothing under a version that takes a staying actor for a moved one", function* () {
-  const account = yield* Account.client
-  const done = yield* freeze(fourth)
-  // It is younger than the samples.
-  yield* account(first).Add({ amount: 5 })
-  const { next } = Transfer.prototype
-  const held = vi.spyOn(Transfer.prototype, "next").mockImplementation(function (this: Transfer) {
-    if (this["kind"] === "remove") throw new Error("held up")
-    return next.call(this)
-  })
-  const ending = yield* Effect.forkChild(done)
-  yield* Effect.andThen(reaches("sweeping"), deployAt(0, withHelper((key) => key === first ? third : key))).pipe(
-    Effect.ensuring(Effect.sync(() => held.mockRestore())),
+  yield* Effect.andThen(at(1, crashAll), deployAt(0, movingOne))
+  expect((yield* Effect.flip(account(first).Tell({ to: fourth, text: "hello" }))).message).toContain(
+    "another partitionKey",
   )
-  expect((yield* Effect.delay(report, "5 seconds")).problem).toContain("would remove actors that have not moved")
-  yield* Effect.andThen(deployAt(0, unchanged), Fiber.join(ending))
-  expect([yield* account(first).Balance(), yield* account(fourth).Balance(), yield* stored]).toEqual([5, 100, 1])
-}, { services: [unchanged] })
+  yield* deployAt(0, withHelper((same) => same))
+  expect(yield* account(first).Add({ amount: 1 })).toBe(1)
+}, { partitions: 2, services: [unchanged] })
+
+inCluster("actors whose partition key could change unnoticed do not split", function* () {
+  expect((yield* Effect.flip(split)).message).toMatch(/nothing has moved: .* it uses "Deno"/)
+  expect(yield* (yield* Account.client)(fourth).Add({ amount: 1 })).toBe(1)
+}, { services: [withHelper((key) => Deno.env.get("REGION") ?? key)] })
 
 inCluster("a partition takes no letters from a cluster that is not in its directory", function* () {
   const client = yield* Effect.provideServiceEffect(contractOf("Account").client, ReplicatedClient, clientOf(0))

@@ -3,11 +3,9 @@ import { expect, it, onTestFinished } from "vitest"
 import { Effect, Random, Schema } from "effect"
 import { Actor, ReplicatedService } from "@synod/synod"
 import { RpcGroup } from "effect/rpc"
-import { usesHelpers } from "../../src/actors/placement.ts"
 import { knobs } from "../../src/internal/knobs.ts"
 import { bucketOf } from "../../src/model/Partition.ts"
 import { reachOf } from "../../src/replicated/machine/InnerCalls.ts"
-import { outlineOf } from "../../src/replicated/machine/partitions/Ownership.ts"
 import { Transfer } from "../../src/replicated/machine/partitions/Transfer.ts"
 import { compile } from "../../src/replicated/machine/Procedure.ts"
 import { tablesWithin } from "../../src/replicated/machine/stored/moves.ts"
@@ -18,6 +16,8 @@ import { batch, Bench, exitOf, success } from "../replicated/Bench.ts"
 import { Account, accounts, first, fourth, keysIn } from "./fixture.ts"
 
 const server = accounts()
+const credentials = { secret: "", token: "" }
+
 const entry = (number: number) => ({
   number,
   from: 128 * number,
@@ -58,7 +58,7 @@ const splitting = () => {
   const [source, target] = [cluster(0), cluster(1)]
   source.step("Split", { source: entry(0), target: entry(1) })
   source.step("Copy", { target: "1", samples })
-  target.step("Join", { source: "0", target: entry(1), epoch: 2, samples })
+  target.step("Join", { source: entry(0), credentials, target: entry(1), epoch: 2, samples })
   return { source, target }
 }
 
@@ -145,13 +145,14 @@ it("a target refuses a page of a former leader, one after a gap, and any once it
   const { target: { step } } = splitting()
   const page = (epoch: number, number: number) =>
     step("Receive", { epoch, number, text: '{"changes":[],"remembered":[]}', isLast: true, nowMs: 0 })?._tag
-  for (const epoch of [5, 2]) step("Join", { source: "0", target: entry(1), epoch, samples })
+  for (const epoch of [5, 2]) step("Join", { source: entry(0), credentials, target: entry(1), epoch, samples })
   expect([page(2, 0), page(5, 1), page(5, 0)]).toEqual(["Failure", "Failure", "Success"])
   step("Learn", { directory: [entry(0), entry(1)] })
-  expect([page(5, 1), step("Join", { source: "0", target: entry(1), epoch: 9, samples })?._tag]).toEqual([
-    "Failure",
-    "Failure",
-  ])
+  expect([page(5, 1), step("Join", { source: entry(0), credentials, target: entry(1), epoch: 9, samples })?._tag])
+    .toEqual([
+      "Failure",
+      "Failure",
+    ])
 })
 
 it("a cluster with data takes no copy, even if it is restarted as a spare one", () => {
@@ -159,7 +160,13 @@ it("a cluster with data takes no copy, even if it is restarted as a spare one", 
   call("Add", first, { amount: 1 })
   Object.assign(bench.machine.surroundings, { partition: 1 })
   bench.driver.evaluator = undefined
-  const answer = bench.call(session, "~partitions.Join", { source: "0", target: entry(1), epoch: 2, samples })
+  const answer = bench.call(session, "~partitions.Join", {
+    source: entry(0),
+    credentials,
+    target: entry(1),
+    epoch: 2,
+    samples,
+  })
   expect([answer, rows().length]).toMatchObject([{ problem: expect.stringContaining('have data of "Account"') }, 1])
 })
 
@@ -177,19 +184,6 @@ it("what would cross partitions is refused with one partition too", () => {
   expect(() => Actor.implement(Account, { unique: {} } as never)).toThrow("would cross partitions")
 })
 
-it("a partition key may be renamed and formatted, but gain no special case", () => {
-  const same = [
-    '({ team }) => team + "x"',
-    "(key)=>key.team+'x'",
-    'partitionKey(k) { // it\'s 1\n return (k.team + "x"); }',
-  ]
-  const others = ['(k) => k.team + "y"', '(k) => homeOf(k.team) + "x"', '(k) => (homes[k.team] ?? k.team) + "x"']
-  expect([same, [...same, ...others]].map((all) => new Set(all.map((source) => outlineOf(source))).size)).toEqual([
-    1,
-    4,
-  ])
-})
-
 it("a hold ends by itself, but a restored partition remembers which backup it is from", () => {
   const holdAfter = (restoration: object) => {
     const { source: { bench, step } } = splitting()
@@ -202,28 +196,4 @@ it("a hold ends by itself, but a restored partition remembers which backup it is
   expect([{}, { restoration: { source: "file", index: 9 } }].map(holdAfter)).toMatchObject([{ value: null }, {
     value: "monday",
   }])
-})
-
-it("a partition key counts as using helpers unless it names nothing but its parameter", () => {
-  const plain = [
-    "k=>k",
-    "({ team })=>team",
-    "({team:t,id:i})=>`${t}/${i%16}`",
-    '(k)=>k.split("/")[0]',
-    '()=>"all"',
-    "partitionKey(k) { return Math.floor(k / 1e3); }",
-  ]
-  const others = [
-    "k=>f(k)",
-    "(k)=>k%SHARDS",
-    "({team:t})=>team(t)",
-    "({t=x})=>t",
-    "(k)=>[...all,k]",
-    "(k)=>`'${x}'`",
-    "k=>$(k)",
-    "k=>é",
-    "f(k){return this.x}",
-    "function () { [native code] }",
-  ]
-  expect([...plain, ...others].filter(usesHelpers)).toEqual(others)
 })

@@ -34,7 +34,7 @@ const resume = Command.make(
   {
     ...client,
     access: Struct.omit(client.access, ["nodes", "cluster"]),
-    addresses: argument("addresses", "One argument per partition, restored or not: its nodes' addresses, as in --nodes")
+    addresses: argument("addresses", "One argument per partition, restored or not: its nodes' addresses, with commas")
       .pipe(Argument.atLeast(1)),
     acceptsLoss: boolean("accept-loss", "Go on although the partitions are not from one backup"),
   },

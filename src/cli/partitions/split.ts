@@ -70,7 +70,10 @@ const begin = Effect.fnUntraced(function* (access: Cluster.ClusterAccess, option
   }
   const spare = yield* connect(access, nodes)
   const report = yield* Effect.retry(reportOf(spare), { ...whileSilent, times: plan ? 5 : 0 }).pipe(
-    Effect.catchTag("Unavailable", ({ problem }) => refuse(`the new nodes do not answer; start them: ${problem}`)),
+    Effect.catchTag(
+      "Unavailable",
+      ({ problem }) => refuse(`cannot reach the new nodes; check that they run, and with the same TLS: ${problem}`),
+    ),
   )
   const { id } = yield* identify(spare)
   if (others.some((other) => other.number === report.number && other.id !== id)) {

@@ -3,8 +3,7 @@
  *
  * @module
  */
-import { Context } from "effect"
-import type { Stored } from "../../model/table/Rows.ts"
+import type { Context } from "effect"
 import type * as messages from "../wire/messages.ts"
 import * as Partitions from "../wire/partitions.ts"
 import type { Head, Restoration } from "./Batch.ts"
@@ -16,13 +15,11 @@ import { InnerCalls } from "./InnerCalls.ts"
 import { type Limits, standard } from "./limits.ts"
 import type { Obstacle } from "./Obstacle.ts"
 import { procedureOfOperator } from "./operator/procedures.ts"
-import { Ownership, type Unchecked } from "./partitions/Ownership.ts"
-import { StoredData } from "./partitions/Placement.ts"
+import { Ownership } from "./partitions/Ownership.ts"
 import type { Compiled, Procedure } from "./Procedure.ts"
 import { ServiceInstance, type ServiceResult, type Surroundings } from "./ServiceInstance.ts"
 import { Sessions } from "./Sessions.ts"
 import type { State } from "./State.ts"
-import { StoredState } from "./StoredState.ts"
 import type { Timestamp } from "./Timestamp.ts"
 import type { TransactionRecords } from "./transactions/Transactions.ts"
 import type { ClientWrite } from "./WriteSet.ts"
@@ -56,8 +53,8 @@ export abstract class MachineState implements Timestamp {
   protected readonly inner: InnerCalls
   /** The service that says what this partition owns, if the node runs it. */
   protected readonly partitions: ServiceInstance | undefined
-  /** Only a running replica has any. An evaluator keeps those that it began with. */
-  unchecked: Unchecked = new Map()
+  /** See `Ownership`. Only a running replica sets it, and an evaluator keeps what it began with. */
+  unchecked: Obstacle | undefined
   private knownOwnership: Ownership | undefined
 
   constructor(states: Iterable<readonly [Compiled, State]>, surroundings: Surroundings) {
@@ -76,9 +73,8 @@ export abstract class MachineState implements Timestamp {
     if (this.partitions === undefined) return undefined
     const { knownOwnership: known, partitions: { value }, restoration, surroundings: { partition = 0 } } = this
     const restoreIndex = restoration === undefined ? 0 : restoration.index
-    if (known?.unchecked === this.unchecked && known.state === value && known.restoreIndex === restoreIndex) {
-      return known
-    }
+    const isKnown = known !== undefined && known.state === value && known.restoreIndex === restoreIndex
+    if (isKnown && known.unchecked === this.unchecked) return known
     // That is the Schema of the service.
     return this.knownOwnership = new Ownership(value as Partitions.State, restoreIndex, partition, this.unchecked)
   }
@@ -140,15 +136,9 @@ export abstract class MachineState implements Timestamp {
   ): messages.Exit {
     this.surroundings.obstacles.met = undefined
     this.context.partition = this.ownership?.own
-    const given = service === this.partitions ? Context.make(StoredData, (name) => this.storedOf(name)) : provided
-    this.context.setForRead(timestamp, seed, this.ordinal, given)
+    this.context.setForRead(timestamp, seed, this.ordinal, provided)
     const frame = this.inner.frameOf(service, true, this.context, this.limits, isolation)
     return service.call(name, procedure, payload, () => payload, frame, (exit) => exit)
-  }
-
-  private storedOf(service: string): Stored | undefined {
-    const state = this.services.get(service)?.state
-    return state instanceof StoredState ? state.stored : undefined
   }
 
   /** Takes what handlers have done. */

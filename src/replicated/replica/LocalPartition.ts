@@ -3,13 +3,14 @@
  *
  * @module
  */
-import { Effect, Queue, type Scope, Stream } from "effect"
+import { Effect, Predicate, Queue, Result, type Scope, Stream } from "effect"
 import { violated } from "../../internal/invariant.ts"
 import type { Range } from "../../model/Partition.ts"
-import { type Ownership, untilChecked } from "../machine/partitions/Ownership.ts"
+import type { Obstacle } from "../machine/Obstacle.ts"
+import { fingerprintOf } from "../machine/partitions/fingerprint.ts"
+import { misplacementOf, type Ownership, starting } from "../machine/partitions/Ownership.ts"
 import { Transfer } from "../machine/partitions/Transfer.ts"
 import type { InstalledState } from "../machine/InstalledState.ts"
-import type { Compiled } from "../machine/Procedure.ts"
 import type { WriteSet } from "../machine/WriteSet.ts"
 import type { Samples } from "../wire/partitions.ts"
 
@@ -19,29 +20,17 @@ export class LocalPartition {
   private readonly transfers = new Set<Transfer>()
   private readonly listeners = new Set<(ownership: Ownership) => void>()
   private readonly onRangeChange: () => void
-  private readonly onSettled: () => void
+  private readonly onChecked: () => void
   private told: Ownership
 
-  constructor(machine: InstalledState, onRangeChange: () => void, onSettled: () => void) {
+  constructor(machine: InstalledState, onRangeChange: () => void, onChecked: () => void) {
     this.machine = machine
     this.onRangeChange = onRangeChange
-    this.onSettled = onSettled
-    machine.unchecked = new Map(this.services.map((service) => [service.name, untilChecked(service)]))
+    this.onChecked = onChecked
+    machine.unchecked = starting
+    // Before any call, since a partition key may fill a cache.
+    for (const { service } of machine.services.values()) misplacementOf(service, [])
     this.told = this.ownership
-  }
-
-  get services(): ReadonlyArray<Compiled> {
-    return Array.from(this.machine.services.values(), ({ service }) => service)
-  }
-
-  /** Lets the node serve a service, or with a reason refuses it until the node stops. */
-  settle(service: string, why?: string): void {
-    const unchecked = new Map(this.machine.unchecked)
-    if (why !== undefined) unchecked.set(service, { why, isLasting: true })
-    else if (unchecked.get(service)?.isLasting || !unchecked.delete(service)) return
-    this.machine.unchecked = unchecked
-    this.onSettled()
-    this.observe()
   }
 
   get ownership(): Ownership {
@@ -55,6 +44,11 @@ export class LocalPartition {
     return whileIn(this.listeners, listener)
   }, { bufferSize: 1, strategy: "sliding" })
 
+  /** Waits while the cluster is spare. */
+  readonly hasBuckets: Effect.Effect<unknown> = Stream.runHead(
+    Stream.filter(this.changes, ({ own }) => own?.mode !== "spare"),
+  )
+
   /** The service's time. */
   get nowMs(): number {
     return this.machine.nowMs
@@ -67,20 +61,35 @@ export class LocalPartition {
 
   /** Whether this program looks for all actors where they are. */
   get fitsProgram(): boolean {
-    return this.services.every((service) => !this.ownership.misfitOf(service)?.isLasting)
+    return this.machine.services.values().every(({ service }) => !this.ownership.misfitOf(service)?.isLasting)
+  }
+
+  /** Why this program's actors cannot spread over partitions, if so. */
+  get whyIndivisible(): string | undefined {
+    return this.machine.services.values().map(({ service }) => misplacementOf(service, [])).find(Predicate.isString)
   }
 
   /** Where this program puts some keys of each type of actor. */
   sample(): Samples {
-    return this.services.flatMap(({ name, placement }) => {
+    return this.machine.services.values().flatMap(({ service: { name, placement } }) => {
       if (placement === undefined) return []
       const keys = placement.sampleKeys(this.machine.records.get(name)?.data.stored)
       return [{
         service: name,
-        source: placement.source,
+        source: placement.partitionKey?.toString(),
+        fingerprint: placement.partitionKey && Result.getOrThrow(fingerprintOf(placement.partitionKey)),
         keys: keys.map((key) => [key, placement.bucketOfKey(key)] as const),
       }]
-    })
+    }).toArray()
+  }
+
+  /** The node has passed its checks. */
+  admit(): void {
+    this.checked(undefined)
+  }
+
+  refuse(why: string): void {
+    this.checked({ why, isLasting: true })
   }
 
   /** Begins a transfer, which follows the log until the scope closes. */
@@ -95,6 +104,13 @@ export class LocalPartition {
 
   restored(): void {
     for (const transfer of this.transfers) transfer.startOver()
+    this.observe()
+  }
+
+  private checked(obstacle: Obstacle | undefined): void {
+    if (this.machine.unchecked === undefined) return
+    this.machine.unchecked = obstacle
+    this.onChecked()
     this.observe()
   }
 

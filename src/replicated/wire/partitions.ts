@@ -37,8 +37,9 @@ export const Samples = Schema.Array(
   Schema.Struct({
     service: Schema.String,
     keys: Schema.Array(Schema.Tuple([Schema.String, Bucket])),
-    /** The source of its `partitionKey`, if it has one. */
+    /** The source and the fingerprint of its `partitionKey`, if it has one. */
     source: Schema.optional(Schema.String),
+    fingerprint: Schema.optional(Schema.String),
   }),
 )
 export type Samples = typeof Samples.Type
@@ -54,19 +55,22 @@ export const Split = Schema.Struct({
 })
 export type Split = typeof Split.Type
 
-/** At most how many moved actors the source of a split still stores, of each type whose partition key uses helpers. */
-export const Unswept = Schema.optional(Schema.Record(Schema.String, Schema.Natural))
+/** Short digests of the settings that all partitions share. They are too short to give those away. */
+export const Credentials = Schema.Struct({ secret: Schema.String, token: Schema.String })
+export type Credentials = typeof Credentials.Type
 
 /** A copy, at the partition that receives it. */
 const Incoming = Schema.Struct({
-  /** The ids of the two clusters. */
-  source: Schema.String,
+  source: Partition,
+  credentials: Credentials,
+  /** The id of its own cluster. */
   target: Schema.String,
   epoch: Schema.Natural,
   /** How many pieces of pages have come, and those of the page that is not complete. */
   received: Schema.Natural,
   pieces: Schema.Array(Schema.String),
 })
+export type Incoming = typeof Incoming.Type
 
 const shown = {
   /** Its first bucket. */
@@ -90,7 +94,7 @@ export const State = Schema.Struct({
   /** When a freeze or a hold ends by itself. */
   untilMs: Schema.NullOr(Schema.Finite),
   incoming: Schema.NullOr(Incoming),
-  unswept: Unswept,
+
   /** The service's time at the source of its actors. Their time must not go back. */
   notBeforeMs: Schema.Finite,
   /** `Call.restoreIndex` when it last agreed with the other partitions; 0 if it was never restored. */
@@ -118,3 +122,11 @@ export type Report = typeof Report.Type
 /** The name under which a node forwards to a node of another partition, or to any of them if `node` is empty. */
 export const forwardingName = (from: number, node: string): NodeId =>
   NodeId.make(`_p${from}.${node}`.slice(0, maxNodeIdLength))
+
+/** The node that a request is forwarded to, for people. */
+export const forwardedInWords = (name: string): string => {
+  const [, from, node] = /^_p(\d+)\.(.*)/.exec(name) ?? []
+  return from === undefined
+    ? `node "${name}"`
+    : `${node ? `node "${node}"` : "a node"} in the partition of bucket ${from}`
+}

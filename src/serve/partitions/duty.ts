@@ -9,11 +9,13 @@ import type { Partition } from "../../model/Partition.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import type { ClientPartitions } from "../../replicated/client/ReplicatedClientService.ts"
 import type { LocalPartition } from "../../replicated/replica/LocalPartition.ts"
+import type { Credentials } from "../../replicated/wire/partitions.ts"
 import type { Partitions } from "../../services/partitions/contract.ts"
 
 export interface Duty {
   readonly local: LocalPartition
   readonly partitions: ClientPartitions
+  readonly credentials: Credentials
   /** Calls the service of this partition. */
   readonly own: Effect.Success<typeof Partitions.client>
 }

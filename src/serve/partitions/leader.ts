@@ -4,7 +4,8 @@
  *
  * @module
  */
-import { Effect, Equal, FiberMap, Option, Stream } from "effect"
+import { Effect, Equal, FiberMap, Option, Redacted, Stream } from "effect"
+import { createHash } from "node:crypto"
 import { violated } from "../../internal/invariant.ts"
 import { merge, ownerOf, type Partition, rangeAt } from "../../model/Partition.ts"
 import { ReplicatedLog } from "../../protocols/ReplicatedLog.ts"
@@ -18,11 +19,12 @@ import { Partitions } from "../../services/partitions/contract.ts"
 import { contractOf } from "../../services/partitions/letters.ts"
 import { Members, type MembersService } from "../membership/Members.ts"
 import type { Services } from "../services.ts"
+import type { Settings } from "../settings/settings.ts"
 import { makeHandOver, preferredLeaders } from "./balance.ts"
 import { carry } from "./courier.ts"
 import { clientAt, type Duty, persist } from "./duty.ts"
 import { copyAndCut, sweep } from "./split.ts"
-import { checkAtStart } from "./startup.ts"
+import { checkFitsSource, checkNotReplaced } from "./startup.ts"
 
 interface Leading extends Duty {
   readonly members: MembersService
@@ -62,7 +64,7 @@ const trackMembers = Effect.fnUntraced(function* ({ members: { book }, own }: Le
   yield* own.Learn({ directory: [{ ...self, members: contactsOf(book.view), version: self.version + 1 }] })
 })
 
-function* tasksOf(duty: Leading, { own: owned, restoreIndex, state, isChecking }: Ownership): Generator<Task> {
+function* tasksOf(duty: Leading, { own: owned, restoreIndex, state }: Ownership): Generator<Task> {
   const [{ actors, local, members, own }, { directory, from, samples, split }] = [duty, state]
   if (directory.length === 0 || state.isReplaced) return
   const self = ownerOf(directory, from)
@@ -72,8 +74,7 @@ function* tasksOf(duty: Leading, { own: owned, restoreIndex, state, isChecking }
     const run = own.Undo({ target: split.target.id, problem: "the cluster was restored from a backup" })
     return yield { what: "undo a split", given: [], run }
   }
-  // A split goes by this program's partition keys.
-  if (split !== null && !isChecking) {
+  if (split !== null) {
     const isCut = split.phase === "sweeping"
     const step: Task["run"] = isCut ? sweep(duty, split) : copyAndCut(duty, split)
     const run = Effect.tapError(step, ({ message }) => own.Note({ progress: 0, problem: message }))
@@ -111,6 +112,26 @@ const inform = ({ local, members, partitions }: Leading): boolean => {
   return isOneOfMany
 }
 
+const checkAtStart = Effect.fnUntraced(function* (duty: Leading) {
+  const { local: { changes }, members } = duty
+  const asSpare = changes.pipe(
+    Stream.map(({ state }) => state.incoming),
+    Stream.changesWith((a, b) => Equal.equals([a?.source, a?.credentials], [b?.source, b?.credentials])),
+    Stream.switchMap((incoming) => incoming ? Stream.fromEffect(checkFitsSource(duty, incoming)) : Stream.empty),
+  )
+  yield* Effect.raceFirst(
+    Stream.runDrain(asSpare),
+    Stream.runHead(Stream.filter(changes, ({ isChecking }) => isChecking)),
+  )
+  while (!inform(duty)) yield* Effect.sleep("100 millis")
+  yield* checkNotReplaced(duty, members.identity().id)
+})
+
+const digestOf = (setting: Option.Option<Redacted.Redacted>): string =>
+  Option.isNone(setting)
+    ? ""
+    : createHash("sha256").update(Redacted.value(setting.value).trim()).digest("hex").slice(0, 3)
+
 const lead = Effect.fnUntraced(function* (duty: Leading) {
   const running = yield* FiberMap.make<string>()
   yield* Stream.runForEach(
@@ -127,20 +148,17 @@ const lead = Effect.fnUntraced(function* (duty: Leading) {
 }, Effect.scoped)
 
 /** Keeps the node's client informed, and does the leader's tasks whenever this node leads, until the scope closes. */
-export const run = Effect.fnUntraced(function* (services: Services) {
+export const run = Effect.fnUntraced(function* (services: Services, { secret, token }: Settings) {
   const { partition: local } = yield* Replica
   if (!(local instanceof LocalPartition)) return
   const [members, log, own] = [yield* Members, yield* ReplicatedLog, yield* Partitions.client]
   const partitions = (yield* ReplicatedClient).partitions ?? violated("the client of a node knows no partitions")
   const actors = services.filter(placementOf).map(({ name }) => contractOf(name))
   const handOver = makeHandOver(members.self.id, partitions.home, log)
-  const duty = { local, partitions, own, members, actors, handOver }
+  const credentials = { secret: digestOf(Option.some(secret)), token: digestOf(token) }
+  const duty = { credentials, local, partitions, own, members, actors, handOver }
   yield* Effect.forkScoped(Stream.runForEach(local.changes, () => Effect.sync(() => inform(duty))))
-  yield* Effect.forkScoped(Effect.gen(function* () {
-    yield* Stream.runHead(Stream.filter(local.changes, ({ own }) => own?.mode === "serving"))
-    while (!inform(duty)) yield* Effect.sleep("100 millis")
-    yield* checkAtStart(duty, members.identity().id)
-  }))
+  yield* Effect.forkScoped(checkAtStart(duty))
   yield* log.leaderChanges.pipe(
     Stream.map(Option.contains(members.self.id)),
     Stream.changes,

@@ -4,19 +4,15 @@
  *
  * @module
  */
-import { Effect, Record, Schedule, Stream } from "effect"
+import { Effect, Schedule, Stream } from "effect"
 import { knobs } from "../../internal/knobs.ts"
 import { messageOf } from "../../internal/messageOf.ts"
 import { longRest, rest } from "../../internal/time/rest.ts"
 import { ownerOf } from "../../model/Partition.ts"
-import type { Key } from "../../model/table/Key.ts"
-import { anotherKey } from "../../replicated/machine/partitions/Ownership.ts"
-import { actorsIn } from "../../replicated/machine/partitions/Page.ts"
-import { actorsPath } from "../../replicated/machine/partitions/Placement.ts"
 import type { Transfer } from "../../replicated/machine/partitions/Transfer.ts"
 import { cut } from "../../replicated/machine/snapshot/json.ts"
 import type { Split } from "../../replicated/wire/partitions.ts"
-import { keysPerPage, PartitionRefused, Partitions } from "../../services/partitions/contract.ts"
+import { PartitionRefused, Partitions } from "../../services/partitions/contract.ts"
 import { clientAt, type Duty } from "./duty.ts"
 
 /** The first and the longest freeze. One that was too short ends by itself, and the next is twice as long. */
@@ -66,56 +62,34 @@ const makeCatchUp = Effect.fnUntraced(function* (duty: Duty, split: Split, epoch
 /** Copies the moving buckets, and cuts. It undoes the split if the target refuses to take part. */
 export const copyAndCut = Effect.fnUntraced(function* (duty: Duty, split: Split) {
   const [{ local, own }, { target }] = [duty, split]
+  const problem = local.whyIndivisible
+  if (problem !== undefined) return yield* own.Undo({ target: target.id, problem })
   if (!local.fitsProgram) {
     return yield* new PartitionRefused({ problem: "the leader's version has another partitionKey" })
   }
-  // The first split places the actors by this node's program, so it has nothing to wait for at the cut.
-  if (local.ownership.own === undefined) { for (const { name } of local.services) local.settle(name) }
+  // Nothing can have replaced the only partition, so its calls need not wait for a check at the cut.
+  if (local.ownership.own === undefined) local.admit()
   let epoch = yield* own.Copy({ target: target.id, samples: local.sample() })
   yield* installed(duty, epoch)
   const { directory, from, samples } = local.ownership.state
-  const { Join, Keys } = yield* clientAt(duty, target, Partitions.client)
+  const { Join } = yield* clientAt(duty, target, Partitions.client)
   yield* Effect.tapErrorTag(
-    Join({ source: ownerOf(directory, from).id, target, epoch, samples }),
+    Join({ source: ownerOf(directory, from), credentials: duty.credentials, target, epoch, samples }),
     ["PartitionRefused", "Rejected"],
     ({ problem }) => own.Undo({ target: target.id, problem }),
   )
   const catchUp = yield* makeCatchUp(duty, split, epoch)
-  const countMoved = Effect.all(Record.fromIterableWith(
-    local.services.filter(({ placement }) => placement?.usesHelpers),
-    ({ name }) => [name, Effect.map(Keys({ service: name, limit: 0 }), ({ total }) => total)],
-  ))
   for (let forMs = firstFreezeMs;; forMs = Math.min(2 * forMs, maxFreezeMs)) {
     yield* catchUp
     epoch = yield* own.Freeze({ epoch, forMs })
     yield* installed(duty, epoch)
     yield* awaitTransactions(duty)
     yield* catchUp
-    if (yield* own.Cut({ epoch, unswept: yield* countMoved })) return
+    if (yield* own.Cut({ epoch })) return
     // The calls that have waited get their turn.
     yield* Effect.sleep(forMs)
   }
 }, Effect.scoped)
-
-/** Refuses a version that was deployed after the cut, and would remove more actors than have moved. */
-const checkUnswept = Effect.fnUntraced(function* ({ local, own }: Duty, { target }: Split) {
-  const { unswept = {} } = local.ownership.state
-  for (const { name: service, placement } of local.services) {
-    let [left, first]: [number | undefined, Key | undefined] = [unswept[service], undefined]
-    if (left === undefined || placement === undefined) continue
-    do {
-      const { keys }: { keys: ReadonlyArray<Key> } = yield* Effect.tap(
-        own.Keys({ service, first, limit: keysPerPage + 1 }),
-        rest,
-      )
-      left -= keys.slice(0, keysPerPage).filter((key) =>
-        placement.bucketOfRow(actorsPath, key, null) >= target.from
-      ).length
-      first = keys[keysPerPage]
-    } while (first !== undefined)
-    if (left < 0) local.settle(service, anotherKey(service, "would remove actors that have not moved"))
-  }
-})
 
 /** Removes the rows that have moved, once their new owner serves. */
 export const sweep = Effect.fnUntraced(function* (duty: Duty, split: Split) {
@@ -123,13 +97,12 @@ export const sweep = Effect.fnUntraced(function* (duty: Duty, split: Split) {
   if (current?.target.from !== split.target.from) return
   const { Learn } = yield* clientAt(duty, ownerOf(directory, split.target.from), Partitions.client)
   yield* Learn({ directory })
-  yield* checkUnswept(duty, split)
+  yield* Effect.logInfo(`partition ${split.target.number} has taken over the buckets from ${split.target.from} on`)
   const transfer = yield* begin(duty, "remove", split)
   while (true) {
     const [page, isDone] = yield* nextPage(transfer)
     if (isDone && page.changes.length === 0) return yield* own.Finish({ epoch })
-    const unswept = Record.map({ ...duty.local.ownership.state.unswept }, (left, name) => left - actorsIn(page, name))
-    if (page.changes.length > 0) yield* own.Sweep({ epoch, unswept, text: JSON.stringify(page) })
+    if (page.changes.length > 0) yield* own.Sweep({ epoch, text: JSON.stringify(page) })
     // A single node decides without a look at its sockets.
     yield* page.changes.length > 0 ? longRest : rest
   }

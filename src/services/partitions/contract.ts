@@ -6,8 +6,7 @@
 import { Schema } from "effect"
 import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
-import { Directory, Partition, Range } from "../../model/Partition.ts"
-import { Key } from "../../model/table/Key.ts"
+import { Directory, Partition } from "../../model/Partition.ts"
 import { NonTransactional, ReadOnly } from "../../replicated/machine/annotations.ts"
 import * as ReplicatedService from "../../replicated/ReplicatedService.ts"
 import * as Wire from "../../replicated/wire/partitions.ts"
@@ -24,9 +23,6 @@ export const noPartitions =
   "only a program with actors can have partitions, and only under a protocol with one leader, " +
   "so not under PBFT or Mencius"
 
-/** How many keys of actors to ask for at once. */
-export const keysPerPage = 256
-
 const [error, epoch] = [PartitionRefused, Schema.Natural]
 
 export const Partitions = ReplicatedService.contract(Wire.service, {
@@ -34,11 +30,6 @@ export const Partitions = ReplicatedService.contract(Wire.service, {
     Rpc.make("Report", { success: Wire.Report }).annotate(ReadOnly, true),
     // Exchanges directories. The target of a split begins to serve when it finds itself in one.
     Rpc.make("Learn", { payload: { directory: Directory }, success: Directory }),
-    // The keys of stored actors, from one on, and the buckets that they may have.
-    Rpc.make("Keys", {
-      payload: { service: Schema.String, first: Schema.optional(Key), limit: Schema.Natural },
-      success: Schema.Struct({ keys: Schema.Array(Key), total: Schema.Natural, range: Range, directory: Directory }),
-    }).annotate(ReadOnly, true),
     // Takes the samples of new types of actors.
     Rpc.make("Register", { payload: { samples: Wire.Samples } }),
     // An operator begins a split, or gives it up. Both are safe to repeat.
@@ -47,12 +38,15 @@ export const Partitions = ReplicatedService.contract(Wire.service, {
     // The steps of a split at its source, in their order. Each names the epoch that the last one has returned.
     Rpc.make("Copy", { payload: { target: Schema.String, samples: Wire.Samples }, success: epoch, error }),
     Rpc.make("Freeze", { payload: { epoch, forMs: Schema.Natural }, success: epoch, error }),
-    Rpc.make("Cut", { payload: { epoch, unswept: Wire.Unswept }, success: Schema.Boolean, error }),
-    Rpc.make("Sweep", { payload: { epoch, unswept: Wire.Unswept, text: Schema.String }, error }),
+    Rpc.make("Cut", { payload: { epoch }, success: Schema.Boolean, error }),
+    Rpc.make("Sweep", { payload: { epoch, text: Schema.String }, error }),
     Rpc.make("Finish", { payload: { epoch }, error }),
     Rpc.make("Note", { payload: { progress: Schema.Finite, problem: Schema.NullOr(Schema.String) } }),
     // The steps at its target. A page comes in pieces, and is applied with the last one.
-    Rpc.make("Join", { payload: { source: Schema.String, target: Partition, epoch, samples: Wire.Samples }, error }),
+    Rpc.make("Join", {
+      payload: { source: Partition, target: Partition, epoch, credentials: Wire.Credentials, samples: Wire.Samples },
+      error,
+    }),
     Rpc.make("Receive", {
       payload: { epoch, number: Schema.Natural, text: Schema.String, isLast: Schema.Boolean, nowMs: Schema.Finite },
       error,

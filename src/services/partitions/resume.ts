@@ -40,7 +40,7 @@ const checkRanges = Effect.fnUntraced(function* (all: ReadonlyArray<Met>) {
   for (const [end, start] of Arr.zip([0, ...all.map(({ to }) => to)], [...all.map(({ from }) => from), buckets])) {
     if (end < start) {
       return yield* refuse(
-        `the buckets ${end} to ${start - 1} have no owner: name every partition, with spaces between them`,
+        `the buckets ${end} to ${start - 1} have no owner: name every partition`,
       )
     }
     if (end > start) {
@@ -113,6 +113,7 @@ export const lossInWords = ({ lost, repeated }: { readonly lost: number; readonl
 
 /** Takes a client of each partition, restored or not. */
 export const resume = Effect.fnUntraced(function* (clients: ReadonlyArray<Client>, acceptsLoss: boolean) {
+  if (clients.length === 1) return yield* refuse("only one partition is named: name each, with spaces between them")
   const all = (yield* Effect.forEach(clients, meet, { concurrency: "unbounded" })).sort((a, b) => a.from - b.from)
   yield* checkRanges(all)
   const restored = all.filter(({ mode }) => mode === "restored")

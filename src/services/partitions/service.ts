@@ -3,12 +3,8 @@
  *
  * @module
  */
-import { Clock, Effect, Iterable, Record } from "effect"
+import { Clock, Effect, Record } from "effect"
 import { merge, ownerOf, type Partition, rangeAt } from "../../model/Partition.ts"
-import { partAt } from "../../model/storable/Storable.ts"
-import { spanOf } from "../../model/table/Key.ts"
-import { actorsPath, StoredData } from "../../replicated/machine/partitions/Placement.ts"
-import { isRows } from "../../replicated/machine/stored/Stored.ts"
 import * as ReplicatedService from "../../replicated/ReplicatedService.ts"
 import { type Samples, type Split, State, whyIdle } from "../../replicated/wire/partitions.ts"
 import { PartitionRefused, Partitions } from "./contract.ts"
@@ -106,15 +102,6 @@ export const PartitionsServer = ReplicatedService.implement(Partitions, {
       return [{ ...state, directory }, directory]
     },
 
-    *Keys(state, { first, limit, service }) {
-      const [{ directory, from, split }, actors] = [state, partAt((yield* StoredData)(service), actorsPath)]
-      const [rows, total] = isRows(actors, "Table")
-        ? [actors.contents.rows(spanOf({ gte: first })), actors.size]
-        : [[], 0]
-      const keys = Array.from(Iterable.take(rows, limit), ([key]) => key)
-      return [state, { keys, total, directory, range: { from, to: (split ?? rangeAt(directory, from)).to } }]
-    },
-
     *Register(state, { samples }) {
       return [{ ...state, samples: withNew(state.samples, samples) }, undefined]
     },
@@ -148,15 +135,14 @@ export const PartitionsServer = ReplicatedService.implement(Partitions, {
       return [{ ...state, split, epoch: epoch + 1, untilMs: (yield* Clock.currentTimeMillis) + forMs }, epoch + 1]
     },
 
-    *Cut(state, { epoch, unswept }) {
+    *Cut(state, { epoch }) {
       const { phase, target, to } = yield* splitOf(state, epoch, false)
       if (phase !== "frozen") return [state, false]
       const split: Split = { target, to, phase: "sweeping", progress: 0 }
-      const directory = merge(state.directory, [target])
-      return [{ ...state, split, directory, unswept, untilMs: null, problem: null }, true]
+      return [{ ...state, split, directory: merge(state.directory, [target]), untilMs: null, problem: null }, true]
     },
 
-    Sweep: (state, { epoch, unswept }) => Effect.as(splitOf(state, epoch, true), [{ ...state, unswept }, undefined]),
+    Sweep: (state, { epoch }) => Effect.as(splitOf(state, epoch, true), [state, undefined]),
 
     Finish: (state, { epoch }) =>
       Effect.as(splitOf(state, epoch, true), [{ ...state, split: null, problem: null }, undefined]),
@@ -165,15 +151,21 @@ export const PartitionsServer = ReplicatedService.implement(Partitions, {
       return [state.split === null ? state : { ...state, problem, split: { ...state.split, progress } }, undefined]
     },
 
-    *Join(state, { epoch, samples, source, target: { from, id, number } }, { partition }) {
+    *Join(state, { credentials, epoch, samples, source, target: { from, id, number } }, { partition }) {
       const { incoming } = state
-      if (partition?.mode !== "spare" || partition.number !== number || (incoming?.source ?? source) !== source) {
+      if (partition?.mode !== "spare" || partition.number !== number || (incoming?.source ?? source).id !== source.id) {
         return yield* refuse(`the new nodes are in use: start them on empty disks, with --partition ${number}`)
       }
       // The pieces of a former leader are refused.
       if (incoming !== null && incoming.epoch >= epoch) return [state, undefined]
       return [
-        { ...state, number, from, samples, incoming: { source, target: id, epoch, received: 0, pieces: [] } },
+        {
+          ...state,
+          number,
+          from,
+          samples,
+          incoming: { source, credentials, target: id, epoch, received: 0, pieces: [] },
+        },
         undefined,
       ]
     },

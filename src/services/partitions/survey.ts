@@ -71,7 +71,8 @@ export const summaryOf = ({ entry, nodes }: Surveyed): Summary | undefined => {
       traffic ? [{ ...traffic, measurement: `${cluster?.id}.${traffic.measurement}` }] : []
     ),
   }
-  if (latest?.partition === undefined) {
+  // A node that has just started says that it is spare, until it has replayed its log.
+  if (latest?.partition === undefined || (entry && common.leader === null && latest.partition.mode === "spare")) {
     const [{ problem } = { problem: "no node answers for it" }] = Arr.getFailures(nodes.map(({ status }) => status))
     const notes = [`is missing: ${problem}`]
     return entry && { number: entry.number, from: entry.from, to: entry.to, state: "missing", ...common, notes }

@@ -85,7 +85,7 @@ export class SplitScript {
     this.freeze()
     for (const step of ["Cut", "Finish"]) this.source.step(step, { epoch: this.epoch })
     this.epoch = this.copyEpoch = this.begin(target)
-    this.target.step("Join", { source: source.id, target, epoch: this.epoch, samples })
+    this.target.step("Join", { source, credentials: { secret: "", token: "" }, target, epoch: this.epoch, samples })
   }
 
   /** Returns whether the target has caught up. */

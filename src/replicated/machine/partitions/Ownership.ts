@@ -9,6 +9,7 @@ import * as Wire from "../../wire/partitions.ts"
 import type { Obstacle } from "../Obstacle.ts"
 import type { Compiled, Procedure } from "../Procedure.ts"
 import type { OwnPartition } from "../Service.ts"
+import { fingerprintOf } from "./fingerprint.ts"
 
 /** A call, a query or a watch. */
 export interface Asked {
@@ -24,53 +25,44 @@ const frozen = pause("its actor is moving to another partition")
 const held = pause("the partitions are taking a backup")
 const unsampled = pause("this partition is registering a new type of actor")
 
-/**
- * The literals, operators and calls of a function. Samples would miss a special case for one key, but it shows here. Names,
- * comments and layout do not count.
- */
-export const outlineOf = (source = ""): string => {
-  const tokens =
-    /\/\/.*|\/\*[^]*?\*\/|=>|^[\w\s]*\(|\breturn\s*|(["'])((?:\\.|.)*?)\1|(\b\d+|[-+*/%<>!?&|^[]|==|(?<=\w)\()/g
-  return Array.from(source.matchAll(tokens), ([, , text, other]) => text ?? other ?? []).flat().join(" ")
-}
-
-/** Refuses a version. `harm` completes "so it …". */
-export const anotherKey = (service: string, harm: string): string =>
-  `this version gives "${service}" another partitionKey, so it ${harm}. That cannot change after a split. The data is kept: ` +
-  "go back to the earlier partitionKey"
-
-/** Why this version of a service would look for its actors in other partitions than theirs; `undefined` if it would not. */
-export const misplacementOf = ({ name, placement }: Compiled, samples: Wire.Samples): string | undefined => {
-  const sampled = samples.find(({ service }) => service === name)
-  if (sampled === undefined) return undefined
-  const isSame = outlineOf(sampled.source) === outlineOf(placement?.source) &&
-    sampled.keys.every(([key, bucket]) => placement?.bucketOfKey(key) === bucket)
-  if (isSame) return undefined
-  return `${anotherKey(name, "might not find its actors")}, which was ${sampled.source ?? "left out"}`
-}
-
-/** The services that have not passed this node's checks at its start, so far or for good. */
-export type Unchecked = ReadonlyMap<string, Obstacle>
-
-/** What keeps a node from serving until those checks have ended. */
-export const untilChecked = ({ name, placement }: Compiled): Obstacle =>
-  placement?.usesHelpers
-    ? pause(`this node is checking the partitionKey of "${name}" against all partitions`)
-    : pause("this node is asking the other partitions for news")
+/** A node serves only after its checks in `serve/partitions/startup.ts`. */
+export const starting: Obstacle = pause("this node has just started, and is asking the other partitions about itself")
 
 const hasSender = Schema.is(Schema.Struct({ sender: Wire.Sender }))
+
+/** Why this version of a service might look for its actors in other partitions than theirs; `undefined` if it will not. */
+export const misplacementOf = (
+  { name, placement }: Pick<Compiled, "name" | "placement">,
+  samples: Wire.Samples,
+): string | undefined => {
+  const fingerprint = placement?.partitionKey && fingerprintOf(placement.partitionKey)
+  if (fingerprint?._tag === "Failure") {
+    return `the partitionKey of "${name}" could change unnoticed, because ${fingerprint.failure}. With several partitions, ` +
+      "it may use only constants of plain data, and small functions of your own"
+  }
+  const sampled = samples.find(({ service }) => service === name)
+  if (sampled === undefined) return undefined
+  const isSame = sampled.fingerprint === fingerprint?.success &&
+    sampled.keys.every(([key, bucket]) => placement?.bucketOfKey(key) === bucket)
+  if (isSame) return undefined
+  return `this version gives "${name}" another partitionKey, or changes a function or constant that it uses. That cannot ` +
+    `change after a split. The data is kept: go back to the earlier code, whose partitionKey was ${
+      sampled.source ?? "left out"
+    }`
+}
 
 /** What a partition owns, in one state of its log. */
 export class Ownership {
   readonly state: Wire.State
   readonly restoreIndex: number
-  readonly unchecked: Unchecked
+  /** Set until this node has passed its checks. */
+  readonly unchecked: Obstacle | undefined
   /** `undefined` if it is the only partition. */
   readonly own: OwnPartition | undefined
   private readonly misfits = new Map<Compiled, Obstacle | undefined>()
 
   /** `setting` is the number that the node's settings give its partition. */
-  constructor(state: Wire.State, restoreIndex: number, setting: number, unchecked: Unchecked) {
+  constructor(state: Wire.State, restoreIndex: number, setting: number, unchecked: Obstacle | undefined) {
     const { directory, from, split } = this.state = state
     this.restoreIndex = restoreIndex
     this.unchecked = unchecked
@@ -82,22 +74,23 @@ export class Ownership {
     this.own = { number, ...range, mode, isSweeping: split?.phase === "sweeping" }
   }
 
-  /** Whether this node's checks at its start still hold up a service. */
+  /** Whether only those checks keep this node from serving. */
   get isChecking(): boolean {
-    return this.own?.mode === "serving" && this.unchecked.values().some(({ isLasting }) => !isLasting)
+    return this.own?.mode === "serving" && this.unchecked !== undefined
   }
 
   /** Whether a service must do no work by itself: no due rows, no migrations. */
   suspends(service: Compiled): boolean {
     if (service.placement === undefined) return false
-    if (this.state.split?.phase === "frozen") return true
+    if (this.state.split?.phase === "frozen" || this.isChecking) return true
     return this.own !== undefined && (this.own.mode !== "serving" || this.misfitOf(service) !== undefined)
   }
 
   /** Why a request cannot run here now; `undefined` if it can. A watch has no procedure. */
   obstacleTo(service: Compiled, procedure: Procedure | undefined, asked: Asked): Obstacle | undefined {
     const { own, state: { heldFor, split } } = this
-    if ((own === undefined && split?.phase !== "frozen") || service.name === Wire.service) return undefined
+    if (own === undefined && split?.phase !== "frozen") return undefined
+    if (service.name === Wire.service) return asked.procedure === "Receive" ? this.unchecked : undefined
     const bucket = asked.payload === undefined ? undefined : procedure?.bucketOf?.(asked.payload)
     const refusal = own && this.refusalOf(own, service, bucket, asked)
     if (refusal !== undefined) return refusal
@@ -109,23 +102,20 @@ export class Ownership {
     return bucket === undefined || bucket >= split.target.from ? frozen : undefined
   }
 
-  /** Why this node cannot tell which requests of a service are its own. */
+  /** Why this program cannot place the actors of a service. */
   misfitOf(service: Compiled): Obstacle | undefined {
     const { misfits, own, state: { samples } } = this
     if (own === undefined || misfits.has(service)) return misfits.get(service)
     const why = misplacementOf(service, samples)
     const isNew = service.placement !== undefined && samples.every((sampled) => sampled.service !== service.name)
-    const misfit = why !== undefined ? { why, isLasting: true } : isNew ? unsampled : this.unchecked.get(service.name)
+    const misfit = why !== undefined ? { why, isLasting: true } : isNew ? unsampled : undefined
     misfits.set(service, misfit)
     return misfit
   }
 
   warningsOf(services: ReadonlyArray<Compiled>): ReadonlyArray<string> {
     if (this.own?.mode === "replaced") return [`this partition ${Wire.whyIdle.replaced}`]
-    return services.flatMap((service) => {
-      const misfit = this.misfitOf(service)
-      return misfit && (misfit.isLasting || (this.isChecking && service.placement?.usesHelpers)) ? [misfit.why] : []
-    })
+    return services.map((service) => this.misfitOf(service)).flatMap((misfit) => misfit?.isLasting ? [misfit.why] : [])
   }
 
   private refusalOf(
@@ -140,7 +130,7 @@ export class Ownership {
       if (mode === "restored" && Wire.isOfPartitions({ service: service.name, procedure })) return undefined
       return { why: `partition ${number} ${Wire.whyIdle[mode]}`, isLasting: true }
     }
-    const misfit = this.misfitOf(service)
+    const misfit = this.misfitOf(service) ?? this.unchecked
     if (misfit !== undefined) return misfit
     if (bucket !== undefined) return contains(own, bucket) ? undefined : this.moved(service, bucket)
     if (isLocal) {

@@ -5,12 +5,10 @@
  * @module
  */
 import { Schema } from "effect"
-import { partAt } from "../../../model/storable/Storable.ts"
 import { Exit } from "../../wire/calls.ts"
 import { Key } from "../IdempotencyCache.ts"
 import { apply, Patch, type RowPatch } from "../stored/Patch.ts"
 import type { Data } from "../StoredState.ts"
-import { actorsPath } from "./Placement.ts"
 
 const Change = Schema.Struct({
   service: Schema.String,
@@ -35,11 +33,6 @@ export const ofRows = (service: string, path: ReadonlyArray<string>, rows: Reado
   service,
   patch: path.reduceRight<Patch>((patch, name) => ({ [name]: patch }), ["rows", null, rows]),
 })
-
-/** How many actors of a service a page sets or removes. */
-export const actorsIn = ({ changes }: Page, name: string): number =>
-  changes.filter(({ service }) => service === name).map(({ patch }) => partAt(patch, actorsPath))
-    .reduce<number>((sum, table) => sum + (Array.isArray(table) ? table[2].length : 0), 0)
 
 /** Throws if the data has no such table. */
 export const applyTo = (data: Data, { migrations, patch }: Change): Data =>

@@ -6,7 +6,6 @@
  */
 import { Context, type Schema } from "effect"
 import type * as Rpc from "effect/rpc/Rpc"
-import { violated } from "../../../internal/invariant.ts"
 import type { Key } from "../../../model/table/Key.ts"
 import type { Stored } from "../../../model/table/Rows.ts"
 import type { AnyContract } from "../Service.ts"
@@ -26,24 +25,11 @@ export interface Placement {
   readonly bucketOfRow: (path: ReadonlyArray<string>, key: Key, row: Stored) => number
   /** The key is that of an actor, as JSON. */
   readonly bucketOfKey: (key: string) => number
-  /** The source of the function that gives partition keys, if there is one. */
-  readonly source: string | undefined
-  /** Whether that function may use code or values outside itself, which can change while its source stays. */
-  readonly usesHelpers: boolean
+  /** The function that gives partition keys, if there is one. */
+  readonly partitionKey: object | undefined
   /** Some keys of this state, and some made-up ones. */
   readonly sampleKeys: (state: Stored | undefined) => ReadonlyArray<string>
 }
-
-/** The table of such a service that has a row for each actor. */
-export const actorsPath: ReadonlyArray<string> = ["actors"]
-
-/** Gives the service of partitions the stored data of the others, which it can read even while those cannot serve. */
-export const StoredData: Context.Reference<(service: string) => Stored | undefined> = Context.Reference(
-  "@synod/synod/replicated/StoredData",
-  {
-    defaultValue: () => (_: string): Stored | undefined => violated("only a query can read the data of other services"),
-  },
-)
 
 /** Annotates the RpcGroup of a service. */
 export const Placement: Context.Reference<Placement | undefined> = Context.Reference<Placement | undefined>(

@@ -1,0 +1,49 @@
+/** Which changes to a partition key show in its fingerprint. */
+import { createHash } from "node:crypto"
+import { Result } from "effect"
+import { expect, it } from "vitest"
+import { fingerprintOf } from "../../src/replicated/machine/partitions/fingerprint.ts"
+import * as Escape from "../../src/internal/escape.ts"
+
+/** A program ends with the function. */
+const of = (program: string) => Result.getOrThrow(fingerprintOf(new Function(program)()))
+
+it.each([
+  ["return k => k + 'x'", 'return (key) => /* it\'s 1 */ (key + "x");'],
+  ["const n = 4, f = (k) => k % n; return (k) => `${f(k)}`", "const a = 4, b = c => c % a; return d => `${b(d)}`"],
+  ["const c = { n: 4, port: 1 }; return (k) => k % c.n", "const c = { n: 4, port: 2 }; return (k) => k % c.n"],
+  ["const k = 1, other = () => k; return (k) => k", "const k = 2, other = () => k; return (k) => k"],
+  ["return { key(k) { return k } }.key", "return { key(id) { return id; } }.key"],
+])("%s equals %s", (one, other) => expect(of(one)).toBe(of(other)))
+
+it.each([
+  ["return (k) => k === § ? 0 : k", "'a'", "'b'"],
+  ["return (k) => k.§('vip') ? 0 : k", "startsWith", "endsWith"],
+  ["return ({ a, b }) => a === b ? § : 0", "a", "b"],
+  ["return (k) => k === 'vip' ? `${k}-§` : k", "eu", "us"],
+  ["return (k) => /^§/.test(k) ? 0 : k", "eu", "us"],
+  ["return (k) => ({ §: 0 })[k] ?? k", "eu", "us"],
+  ["return (k) => k § 7 ? 0 : k", "<", "<="],
+  ["const n = §; return (k) => k % n", "4", "'4'"],
+  ["const homes = { § }, home = (k) => homes[k] ?? k; return (k) => home(k)", "a: 1", "a: 1, b: 1"],
+  ["const homes = new Map([['a', §]]); return (k) => homes.get(k)", "1", "2"],
+  ["const util = { f: (k) => k > § ? util.f(k - 1) : k }; return (k) => util.f(k)", "1", "2"],
+])(
+  "%s differs for %s and %s",
+  (program, one, other) => expect(of(program.replace("§", one))).not.toBe(of(program.replace("§", other))),
+)
+
+it("a function of another module counts, and no global is left behind", () => {
+  const before = Reflect.ownKeys(globalThis)
+  expect(fingerprintOf((key: string) => Escape.escapeHtml(key))._tag).toBe("Success")
+  expect(Reflect.ownKeys(globalThis)).toEqual(before)
+})
+
+const [url, bound] = [new URL("http://localhost"), String.bind(null)]
+
+it.each([
+  [() => Deno.pid, 'it uses "Deno"'],
+  [() => url.host, 'it uses "url", which is not plain data'],
+  [(key: string) => bound(key), 'it uses "bound"'],
+  [(key: string) => createHash("md5").update(key).digest("hex"), "it uses "],
+])("%s has none", (fn, words) => expect(fingerprintOf(fn)).toMatchObject({ failure: expect.stringContaining(words) }))
