@@ -92,6 +92,19 @@ it.live("actors with a migration pass, on one cluster and on several", () =>
     for (const subject of [migrated, onPartitions([migrated])]) expect((yield* live(subject, 1)).violations).toEqual([])
   }))
 
+it.live("a day says why it leaves out actors that could not split", () => {
+  const Local = Actor.make("Local", {
+    key: Schema.String,
+    rpcs: RpcGroup.make(Rpc.make("Ping")),
+    partitionKey: () => Deno.pid,
+  })
+  const subject = onPartitions([ofService(Actor.implement(Local, { handlers: { Ping: () => Effect.void } }))])
+  return Effect.map(live(subject, 1), ({ judged, violations }) => {
+    expect(violations).toEqual([])
+    expect(Object.entries({ ...judged })).toContainEqual([expect.stringContaining('it uses "Deno"'), 0])
+  })
+})
+
 const [{ evaluate }, { send }] = [Evaluator.prototype, Router.prototype]
 
 /** Changes the text of a procedure's calls, as a leader evaluates them. */

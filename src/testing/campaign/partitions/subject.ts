@@ -8,6 +8,7 @@ import { NodeId } from "../../../model/NodeId.ts"
 import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
 import { atClientPort } from "../../../replicated/client/Discovery.ts"
 import { make } from "../../../replicated/client/ReplicatedClient.ts"
+import { misplacementOf } from "../../../replicated/machine/partitions/Ownership.ts"
 import { placementOf } from "../../../replicated/machine/partitions/Placement.ts"
 import { Machine } from "../../../replicated/replica/core.ts"
 import { HeapShare } from "../../../serve/limits.ts"
@@ -162,8 +163,12 @@ export const onPartitions = (subjects: ReadonlyArray<Subject>): Subject => {
   const actors = subjects.flatMap(({ tested }) => tested && placementOf(tested.service) ? [tested] : [])
   const drawSuite = Effect.gen(function* () {
     const program = { ...yield* ProgramUnderTest, obstacle: "only days of one cluster run such code" }
-    if (actors.length === 0) {
-      return { ...suiteOf(CanaryServer, undefined, program), services: [], called: [], deployed: [] }
+    const refusals = [...program.services, ...actors.map(({ service }) => service)]
+      .flatMap((service) => misplacementOf({ name: service.name, placement: placementOf(service) }, []) ?? [])
+    if (actors.length === 0 || refusals.length > 0) {
+      const alone = suiteOf(CanaryServer, undefined, program)
+      const omitted = [...alone.omitted, ...refusals.map((why) => `your actors in a split: ${why}`)]
+      return { ...alone, omitted, services: [], called: [], deployed: [] }
     }
     const { invariants, service, workload } = yield* pick(actors)
     return suiteOf(service, workload, { ...program, invariants: [...program.invariants, ...invariants] })
