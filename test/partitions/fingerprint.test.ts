@@ -1,9 +1,10 @@
 /** Which changes to a partition key show in its fingerprint. */
 import { createHash } from "node:crypto"
-import { Result } from "effect"
+import { Effect, Random, Result } from "effect"
 import { expect, it } from "vitest"
 import { fingerprintOf } from "../../src/replicated/machine/partitions/fingerprint.ts"
 import * as Escape from "../../src/internal/escape.ts"
+import { Dice } from "../../src/testing/faults/Dice.ts"
 
 /** A program ends with the function. */
 const of = (program: string) => Result.getOrThrow(fingerprintOf(new Function(program)()))
@@ -32,6 +33,21 @@ it.each([
   "%s differs for %s and %s",
   (program, one, other) => expect(of(program.replace("§", one))).not.toBe(of(program.replace("§", other))),
 )
+
+it("drawn expressions have equal fingerprints exactly if they differ only in names, quotes and comments", () => {
+  const dice = new Dice(Effect.runSync(Random.withSeed(Effect.service(Random.Random), 1)))
+  const forms = ["[§ + §]", "[§ / §]", "[§ ? § : §]", "[§].at(§)", "[§].join(§)", "`a${§}`", "`b${§}`", "[/a/.test(§)]"]
+  const draw = (depth: number): string =>
+    depth === 0
+      ? dice.oneOf("K", "C", "1", "'a'", "'//'")
+      : dice.oneOf("§", ...forms).replaceAll("§", () => draw(depth - 1))
+  const programs = new Set(Array.from({ length: 120 }, () => `const C = 2; return (K) => ${draw(2)}`))
+  const restyled = (program: string) =>
+    program.replaceAll("K", "key").replaceAll("C", "/* a constant */ two").replaceAll("'", '"')
+  const fingerprints = Array.from(programs, of)
+  expect(new Set(fingerprints).size).toBe(programs.size)
+  expect(Array.from(programs, (program) => of(restyled(program)))).toEqual(fingerprints)
+})
 
 it("a function of another module counts, and no global is left behind", () => {
   const before = Reflect.ownKeys(globalThis)

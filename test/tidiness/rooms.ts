@@ -51,6 +51,7 @@ export const rooms: ReadonlyArray<Room> = [
   room("modules of Node", [], { files: /^src\/internal\/(builtin|private\/deno)\.ts$/ }),
   room("internal/time", ["modules of Node"]),
   room("encodings", ["modules of Node"], { files: /^src\/internal\/(hashes|structuredText)\.ts$/ }),
+  room("closures", [], { files: /^src\/internal\/closure\.ts$/ }),
   room("log formats", ["modules of Node"], { files: /^src\/internal\/logging\.ts$/ }),
   room("durable files", [], { files: /^src\/internal\/durable\.ts$/ }),
   room("internal", ["durable files"]),
@@ -78,7 +79,15 @@ export const rooms: ReadonlyArray<Room> = [
   // Of these rooms, only the public entries: see variants.ts.
   room("variants", ["protocol layers", "role", "model"], { pure: true }),
   room("replicated/wire", ["runtime", "role", "model", "modules of Node"]),
-  room("replicated/machine", ["replicated/wire", "protocol interfaces", "runtime", "role", "model", "encodings"], {
+  room("replicated/machine", [
+    "replicated/wire",
+    "protocol interfaces",
+    "runtime",
+    "role",
+    "model",
+    "encodings",
+    "closures",
+  ], {
     pure: true,
   }),
   room("replicated/replica", [

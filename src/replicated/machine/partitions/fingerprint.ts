@@ -21,7 +21,7 @@ const token = new RegExp(
   [
     /\/\/.*|\/\*[^]*?\*\//,
     /(["'])(?<text>(?:\\.|.)*?)\1/,
-    /`(?<template>(?:\\.|[^])*?)`/,
+    /`(?<template>(?:\\.|\$\{(?:[^{}]|\{[^{}]*\})*\}|[^])*?)`/,
     // A regular expression, a property, the key of an object, or a number.
     /(?<literal>(?<=(?:[(,=:?&|!>]|return)\s*)\/(?:\\.|.)+?\/\w*|(?<!\.)\.\w+|(?<=[{,]\s*)\w+(?=\s*:)|\d\w*)/,
     /(?<word>[\w$\u0080-\uffff]+)/,
@@ -34,7 +34,9 @@ const token = new RegExp(
 const outlineOf = (source: string, names: Array<string> = []): ReadonlyArray<string | number> =>
   Array.from(source.matchAll(token)).flatMap(({ groups: { literal, sign, template, text, word } = {} }) => {
     if (template !== undefined) {
-      return template.split(/\$\{(.*?)\}/s).flatMap((part, at) => at % 2 === 0 ? [part] : outlineOf(part, names))
+      return template.split(/\$\{((?:[^{}]|\{[^{}]*\})*)\}/).flatMap((part, at) =>
+        at % 2 === 0 ? [part] : outlineOf(part, names)
+      )
     }
     if (word === undefined || standard.test(word) || !isName(word)) return text ?? literal ?? sign ?? word ?? []
     return names.includes(word) ? names.indexOf(word) : names.push(word) - 1
