@@ -1,6 +1,6 @@
 /** Which changes to a partition key show in its fingerprint. */
 import { createHash } from "node:crypto"
-import { Effect, Random, Result } from "effect"
+import { Effect, Random, Result, Schema } from "effect"
 import { expect, it } from "vitest"
 import { fingerprintOf } from "../../src/replicated/machine/partitions/fingerprint.ts"
 import * as Escape from "../../src/internal/escape.ts"
@@ -14,6 +14,8 @@ it.each([
   ["const n = 4, f = (k) => k % n; return (k) => `${f(k)}`", "const a = 4, b = c => c % a; return d => `${b(d)}`"],
   ["const c = { n: 4, port: 1 }; return (k) => k % c.n", "const c = { n: 4, port: 2 }; return (k) => k % c.n"],
   ["const k = 1, other = () => k; return (k) => k", "const k = 2, other = () => k; return (k) => k"],
+  ["return ({ id }) => id % 1_000", "return ({ id: n }) => n % 1e3"],
+  ["return (k) => ({ a: 'import' })[k]", "return (k) => ({ 'a': 'import' })[k]"],
   ["return { key(k) { return k } }.key", "return { key(id) { return id; } }.key"],
 ])("%s equals %s", (one, other) => expect(of(one)).toBe(of(other)))
 
@@ -55,10 +57,14 @@ it("a function of another module counts, and no global is left behind", () => {
   expect(Reflect.ownKeys(globalThis)).toEqual(before)
 })
 
+const Team = Schema.String.pipe(Schema.brand("Team"))
 const [url, bound] = [new URL("http://localhost"), String.bind(null)]
 
 it.each([
   [() => Deno.pid, 'it uses "Deno"'],
+  [() => Math.random(), 'it uses ".random"'],
+  [() => Date.now(), 'it uses "Date"'],
+  [(key: string) => Team.make(key), 'it uses "Team"'],
   [() => url.host, 'it uses "url", which is not plain data'],
   [(key: string) => bound(key), 'it uses "bound"'],
   [(key: string) => createHash("md5").update(key).digest("hex"), "it uses "],

@@ -41,7 +41,11 @@ export const checkFitsSource = Effect.fnUntraced(function* (duty: Duty, { creden
   yield* Effect.tapError(
     reportOf(duty, source),
     ({ message }) =>
-      Effect.sync(() => local.refuse(`the new nodes cannot reach partition ${source.number}: ${message}`)),
+      Effect.sync(() =>
+        local.refuse(
+          `the new nodes cannot reach partition ${source.number}; check their network and "clientAuthority": ${message}`,
+        )
+      ),
   )
   local.admit()
 }, (effect) => persist("reach the source of its actors", effect))

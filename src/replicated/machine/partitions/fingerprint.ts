@@ -12,7 +12,10 @@ import { messageOf } from "../../../internal/messageOf.ts"
 
 /** The globals that are the same in every process. */
 const standard =
-  /^(Array|BigInt|Boolean|Date|\w*Error|Infinity|JSON|Map|Math|NaN|Number|Object|RegExp|Set|String|TextEncoder|URL|(de|en)codeURI\w*|isFinite|isNaN|parseFloat|parseInt|undefined)$/
+  /^(Array|BigInt|Boolean|\w*Error|Infinity|JSON|Map|Math|NaN|Number|Object|RegExp|Set|String|TextEncoder|URL|(de|en)codeURI\w*|isFinite|isNaN|parseFloat|parseInt|undefined)$/
+
+/** What depends on a receiver, on chance, or on the machine. */
+const unstableToken = /^(this|import|\.random|\.toLocale\w*|\.localeCompare)$/
 
 /** More would be a library, whose next version nobody could deploy. */
 const maxFunctions = 16
@@ -22,23 +25,32 @@ const token = new RegExp(
     /\/\/.*|\/\*[^]*?\*\//,
     /(["'])(?<text>(?:\\.|.)*?)\1/,
     /`(?<template>(?:\\.|\$\{(?:[^{}]|\{[^{}]*\})*\}|[^])*?)`/,
-    // A regular expression, a property, the key of an object, or a number.
-    /(?<literal>(?<=(?:[(,=:?&|!>]|return)\s*)\/(?:\\.|.)+?\/\w*|(?<!\.)\.\w+|(?<=[{,]\s*)\w+(?=\s*:)|\d\w*)/,
+    // A regular expression, or a property.
+    /(?<literal>(?<=(?:[(,=:?&|!>]|return)\s*)\/(?:\\.|.)+?\/\w*|(?<!\.)\.\w+)/,
+    /(?<=[{,]\s*)(?<key>\w+)(?=\s*:)/,
+    /(?<digits>\d\w*)/,
     /(?<word>[\w$\u0080-\uffff]+)/,
     /(?<sign>[^\s(),;])/,
   ].map(({ source }) => source).join("|"),
   "g",
 )
 
+/** Writes `{ team }` as `{ team: team }`, as a compiler does when it renames the variable. */
+const withoutShorthands = (source: string): string =>
+  source.replaceAll(/(?<!\$)\{[\w\s,:]*\}/g, (object) => object.replaceAll(/(?<=[{,]\s*)\w+(?=\s*[,}])/g, "$&: $&"))
+
 /** The tokens of some code, with its variables numbered. Compilers change their names, the layout, quotes and parentheses. */
 const outlineOf = (source: string, names: Array<string> = []): ReadonlyArray<string | number> =>
-  Array.from(source.matchAll(token)).flatMap(({ groups: { literal, sign, template, text, word } = {} }) => {
+  Array.from(withoutShorthands(source).matchAll(token)).flatMap(({ groups }) => {
+    const { digits, key, literal, sign, template, text = key, word } = { ...groups }
+    if (text !== undefined) return `"${text}"`
+    if (digits !== undefined) return `${Number(digits.replaceAll("_", "")) || digits}`
     if (template !== undefined) {
       return template.split(/\$\{((?:[^{}]|\{[^{}]*\})*)\}/).flatMap((part, at) =>
-        at % 2 === 0 ? [part] : outlineOf(part, names)
+        at % 2 === 0 ? [`"${part}"`] : outlineOf(part, names)
       )
     }
-    if (word === undefined || standard.test(word) || !isName(word)) return text ?? literal ?? sign ?? word ?? []
+    if (word === undefined || standard.test(word) || !isName(word)) return literal ?? sign ?? word ?? []
     return names.includes(word) ? names.indexOf(word) : names.push(word) - 1
   })
 
@@ -57,9 +69,9 @@ const describeFunction = (fn: object, name: string, seen: Array<unknown>): unkno
   if (seen.push(fn) > maxFunctions) throw new Error(`it uses more than ${maxFunctions} functions`)
   const names: Array<string> = []
   const outline = outlineOf(String(fn), names)
-  if (/\[native code\]/.test(String(fn)) || outline.includes("this")) {
-    throw new Error(`it uses "${name}", a method or a built-in function`)
-  }
+  if (/\[native code\]|^\[/.test(String(fn))) throw new Error(`it uses "${name}", which has no source`)
+  const varying = outline.find((one) => unstableToken.test(`${one}`))
+  if (varying !== undefined) throw new Error(`it uses "${varying}" in ${name}`)
   // Most are arrow functions that name nothing but their parameter.
   const head = outlineOf(/^\(?[\w\s{},:]*\)?\s*=>/.exec(String(fn))?.[0] ?? "")
   if (names.every((_, variable) => head.includes(variable))) return [outline, []]
