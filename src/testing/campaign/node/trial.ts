@@ -11,7 +11,6 @@ import {
   ProposalTimeout,
   type ReplicatedLogService,
 } from "../../../protocols/ReplicatedLog.ts"
-import { make } from "../../../replicated/client/ReplicatedClient.ts"
 import { toPart } from "../../../replicated/machine/Chain.ts"
 import { isFounded } from "../../cluster/Site.ts"
 import { Dice } from "../../faults/Dice.ts"
@@ -174,7 +173,6 @@ const overLinks = Effect.fnUntraced(function* (
   for (const link of links) {
     yield* Effect.forkScoped(Effect.raceFirst(link.injectFaults(linkFaultEveryMs, scale), Deferred.await(faultsEnded)))
   }
-  const makeClient: typeof make = (transports, options) => make(transports, { ...options, timeout: timeoutMs })
   let turn = 0
   const route = () => {
     const [direct, link] = [deployment.route(), Array.getUnsafe(links, turn++ % links.length)]
@@ -184,7 +182,7 @@ const overLinks = Effect.fnUntraced(function* (
       const transport = direct.transportTo(contact)
       return transport && link.carrying(echo(transport))
     }
-    return { transports: direct.transports.map((transport) => link.carrying(echo(transport))), transportTo, makeClient }
+    return { transports: direct.transports.map((transport) => link.carrying(echo(transport))), transportTo, timeoutMs }
   }
   return { ...deployment, route }
 })

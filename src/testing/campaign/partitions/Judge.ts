@@ -85,8 +85,8 @@ export class Judge {
     return [...this.#latest].flatMap(([number, { ownership }]) => ownership?.own?.mode === "spare" ? [] : [number])
   }
 
-  /** The state machine of a partition's nodes. `onStep` hears of each call about a split that has taken effect. */
-  machineOf(number: number, onStep: (procedure: string) => void): typeof StateMachine {
+  /** The state machine of a partition's nodes. `onStep` hears of each call about a split, and of that split's target. */
+  machineOf(number: number, onStep: (procedure: string, target: number) => void): typeof StateMachine {
     const [written, entries, positions] = [new Map<string, Writes>(), new Map<string, Call>(), new Array<number>()]
     const journal = this.#journal
     const Evaluator = noting((batch, writes) => {
@@ -99,11 +99,12 @@ export class Judge {
       journal.applied(journal.position + 1, { ...writeSet.head, entries: [] }, [])
       // A hold has no batch.
       this.#take(number, machine, writeSet, written.get(idOf(writeSet.head)) ?? [])
+      const target = machine.ownership?.state.split?.target.number ?? number
       for (const { exit, ...kept } of writeSet.clients.filter((write) => write._tag === "Kept")) {
         const call = entries.get(requestOf(kept))
         if (call === undefined || call.transaction !== undefined) continue
         this.#answers.toCalls.push({ key: keyOf(machine, call), position: journal.position, exit })
-        if (call.service === Wire.service && exit._tag === "Success") onStep(call.procedure)
+        if (call.service === Wire.service && exit._tag === "Success") onStep(call.procedure, target)
       }
       if (writeSet.services.some(({ service }) => service === Wire.service)) this.#checkSplit(number, machine)
     }

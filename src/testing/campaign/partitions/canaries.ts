@@ -20,6 +20,7 @@ const Order = Schema.Struct({ text: Schema.String, way: Way, to: Schema.String, 
 type Order = typeof Order.Type
 type Operation = Order["way"] | "read" | "list"
 const Line = Schema.Struct({ number: Schema.Natural, text: Schema.String, atMs: Schema.Finite })
+const Lines = Table.schema(Line, { key: ({ number }) => number })
 
 const echoOf = (order: Order): Order => ({ ...order, text: `echo of ${order.text}`, way: "call" })
 
@@ -40,13 +41,15 @@ export const CanaryServer = Actor.implement(Canary, {
   state: Schema.Struct({ count: Schema.Natural, odd: Schema.optionalKey(Schema.Array(Way)) }),
   initial: { count: 0 },
   indexes: { count: ({ count }) => count },
-  tables: { lines: Table.schema(Line, { key: ({ number }) => number }) },
+  // The next change of a row makes up for one that a copy has missed. So a row of `latest` is only added and removed.
+  tables: { latest: Lines, lines: Lines },
   uses: [Wait],
   handlers: {
     *Add(order, self) {
       const [{ afterMs, text, to, way }, count] = [order, (yield* self.state).count + 1]
       yield* self.set(count % 2 === 0 ? { count } : { count, odd: [way] })
-      yield* self.lines.set({ number: count, text, atMs: yield* Clock.currentTimeMillis })
+      const line = { number: count, text, atMs: yield* Clock.currentTimeMillis }
+      yield* Effect.all([self.lines.set(line), self.latest.set(line), self.latest.remove(count - 1)])
       if (way === "message") yield* Canary.send(to).Add(echoOf(order))
       if (way === "timer") yield* self.timer(text, { after: afterMs }).Add(echoOf(order))
       if (way === "job") yield* Wait.enqueue(order)
@@ -90,21 +93,31 @@ export class Canaries {
   constructor(dice: Dice, violated: (violation: string) => void) {
     const first = dice.below(10_000)
     const known = (at: number) => ({ key: `k${first + at}`, orders: [], heard: [], count: 0, shown: 0 })
-    this.all = Arr.makeBy(dice.oneOf(3, 4, 8), known)
+    this.all = Arr.makeBy(dice.oneOf(3, 6, 8), known)
     this.#ways = ([...Way.literals, "message", "message", "read", "list"] as const).filter(() => dice.isDrawn(1 / 2))
     this.#dice = dice
     this.#violated = violated
   }
 
-  readonly act = Effect.suspend(() => this.#perform(this.#dice.oneOf("message", ...this.#ways)))
+  readonly act = Effect.suspend(() => this.#perform(this.#drawWay(), this.#dice.oneOf(...this.all)))
 
-  readonly #perform = Effect.fnUntraced({ self: this }, function* (way: Operation) {
+  /** Does one kind of operation at all canaries at once. */
+  readonly rush = Effect.suspend(() => {
+    const way = this.#dice.oneOf("message", this.#drawWay())
+    return Effect.forEach(this.all, (known) => Effect.ignore(this.#perform(way, known)), { concurrency: "unbounded" })
+  })
+
+  #drawWay(): Operation {
+    return this.#dice.oneOf("message", ...this.#ways)
+  }
+
+  readonly #perform = Effect.fnUntraced({ self: this }, function* (way: Operation, known: Known) {
     const [dice, canary] = [this.#dice, yield* Canary.client]
-    const known = dice.oneOf(...this.all)
     const { count, heard, key, orders } = known
     if (way === "list") return yield* this.#list
     if (way === "read") return this.#hear(known, count, yield* canary(key).Count())
-    const to = way === "timer" ? key : dice.oneOf(...this.all).key
+    // Messages queue up only if several go to one receiver.
+    const to = way === "timer" ? key : dice.oneOf(dice.oneOf(...this.all).key, ...orders.slice(-1).map(({ to }) => to))
     const order = { text: `${way} ${orders.length} of ${key}`, way, to, afterMs: dice.spread(1, 3000) }
     const alike = orders.filter((earlier) => earlier.way === way)
     orders.push(order)

@@ -31,9 +31,12 @@ const split = Effect.fnUntraced(function* (source: Client, spare: Client, number
   yield* awaitSplit(source, target)
 })
 
-/** Takes a client of each cluster, by its number, and begins each split within this time. `lacking` says what has yet to end. */
+/**
+ * Takes a client of each cluster, by its number, and begins each split within this time. `load` runs until the last has ended.
+ * `lacking` says what has yet to end.
+ */
 export const startSplits = Effect.fnUntraced(
-  function* (clients: ReadonlyArray<Client>, canaries: Canaries, withinMs: number) {
+  function* (clients: ReadonlyArray<Client>, canaries: Canaries, withinMs: number, load?: Effect.Effect<void>) {
     const serves = (client: Client) => Effect.filterOrFail(reportOf(client), ({ mode }) => mode === "serving")
     const fill = Effect.fnUntraced(function* (spare: Client, at: number) {
       // After an early split, later ones meet messages between partitions.
@@ -41,7 +44,8 @@ export const startSplits = Effect.fnUntraced(
       const source = yield* insist(Effect.tap(pick(clients), serves))
       yield* insist(split(source, spare, at + 1, canaries))
     })
-    const fiber = yield* Effect.forkScoped(Effect.forEach(clients.slice(1), fill, { concurrency: "unbounded" }))
+    const fillAll = Effect.forEach(clients.slice(1), fill, { concurrency: "unbounded" })
+    const fiber = yield* Effect.forkScoped(Effect.raceFirst(fillAll, load ?? Effect.never))
     const ended = Effect.orDie(Fiber.join(fiber))
     const lacking = () =>
       fiber.pollUnsafe() ? Effect.andThen(ended, canaries.lacking) : Effect.succeed(["a split goes on"])

@@ -3,11 +3,11 @@
  *
  * @module
  */
-import { Array as Arr, Clock, Context, Effect, Fiber, FiberSet, Latch, Random, Schedule } from "effect"
+import { Array as Arr, Clock, Context, Effect, Fiber, FiberSet, Latch, PubSub, Random, Schedule, Stream } from "effect"
 import { NodeId } from "../../../model/NodeId.ts"
 import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
 import { atClientPort } from "../../../replicated/client/Discovery.ts"
-import { make } from "../../../replicated/client/ReplicatedClient.ts"
+import { make, ReplicatedClient } from "../../../replicated/client/ReplicatedClient.ts"
 import { misplacementOf } from "../../../replicated/machine/partitions/Ownership.ts"
 import { placementOf } from "../../../replicated/machine/partitions/Placement.ts"
 import { Machine } from "../../../replicated/replica/core.ts"
@@ -22,23 +22,31 @@ import { drawResignEveryMs, startHandovers } from "../log/cluster.ts"
 import { FaultyTransport } from "../node/transports.ts"
 import { ChosenProtocol, loadOf, workloadOf } from "../services/subject.ts"
 import { ProgramUnderTest, type Suite, suiteOf } from "../services/Suite.ts"
-import { Clients } from "../services/Workload.ts"
+import { Clients, type Route, timeoutMs } from "../services/Workload.ts"
 import { drawNodeCountWithin } from "../sizes.ts"
 import type { Setup, Stage, Subject, Trial } from "../Subject.ts"
-import { combineTargets, names } from "../watchedCluster.ts"
+import { combineTargets, names, valueIn } from "../watchedCluster.ts"
 import { Canaries, CanaryServer, withCanaries } from "./canaries.ts"
 import { Judge } from "./Judge.ts"
 import { startSplits } from "./splits.ts"
 
 const drawConfig = (protocol: LogProtocol) =>
   Effect.all({
-    partitions: oneOf(2, 3, 3, 4),
-    nodes: drawNodeCountWithin(protocol, [1, 1, 1, 3]),
+    /** The size of each cluster. One of three nodes takes several times as long to simulate. */
+    nodes: Effect.flatMap(
+      oneOf(2, 3, 3, 4),
+      (count) => Effect.replicateEffect(drawNodeCountWithin(protocol, [1, 1, 1, 1, 1, 1, 1, 3]), count),
+    ),
+    /** Whether the first of several splits comes before the load. In tiny pages, it might otherwise take all day. */
+    beginsSplit: oneOf(true, true, true, false),
     splitsWithinMs: bySize(oneOf(5000, 50_000), oneOf(2000, 5000)),
-    /** How likely a step of a split is to restart a node at once. */
+    /** How likely a step of a split is to restart a node at once, and to meet a rush of calls. Both fall as it repeats. */
     frailty: oneOf(0, 0.05, 0.2),
+    rushes: oneOf(0.3, 1, 1),
     clients: oneOf(2, 3, 5),
-    thinkMs: bySize(oneOf(1000, 3000), oneOf(80, 250)),
+    /** That of clients while faults strike. */
+    timeoutMs: oneOf(100, 400, timeoutMs),
+    thinkMs: bySize(oneOf(2000, 6000), oneOf(150, 600)),
     rhythm: drawDutyCycle,
     syncMs: oneOf(1, 10),
     latencyMs: bySize(oneOf(2, 10), oneOf(5, 30)),
@@ -51,9 +59,11 @@ const drawConfig = (protocol: LogProtocol) =>
 type Config = Effect.Success<ReturnType<typeof drawConfig>>
 type Day = { readonly config: Config; readonly protocol: LogProtocol; readonly suite: Suite }
 
-const nodesOf = ({ nodes }: Config, number: number) => names(nodes).map((name) => NodeId.make(`p${number}-${name}`))
+const nodesOf = (count: number, partition: number) => names(count).map((name) => NodeId.make(`p${partition}-${name}`))
 
 const situations = ["a split", "a split of a new partition", "an undone split", "a restart in a split"] as const
+
+const stepsThatMoveRows: ReadonlySet<string> = new Set(["Receive", "Freeze", "Cut", "Sweep"])
 
 /** How long splits, messages, timers and jobs may outlast the load. */
 const drainMs = 240_000
@@ -62,9 +72,11 @@ const drainMs = 240_000
 const deploy = Effect.fnUntraced(function* ({ config, protocol, suite }: Day, judge: Judge, stage: Stage) {
   const [dice, faultsEnded] = [new Dice(yield* Random.Random), yield* Latch.make()]
   const [fork, sites] = [yield* FiberSet.makeRuntime<never>(), new Array<Site.Site>()]
+  /** The target of a split, at each step that is to meet a rush. */
+  const rushed = yield* PubSub.unbounded<Site.Site>()
   const reachFrom = Effect.fnUntraced(function* (from: string) {
     const links = yield* Effect.all(
-      Arr.makeBy(config.partitions, (to) => FaultyTransport.make(from, `partition ${to}`, config.latencyMs)),
+      config.nodes.map((_, to) => FaultyTransport.make(from, `partition ${to}`, config.latencyMs)),
     )
     for (const { injectFaults } of links) {
       fork(Effect.raceFirst(injectFaults(config.linkFaultEveryMs, config.linkFaultScale), faultsEnded.await))
@@ -82,18 +94,22 @@ const deploy = Effect.fnUntraced(function* ({ config, protocol, suite }: Day, ju
     // A fault may crash it again while it starts.
     yield* Effect.ignore(restart(node))
   })
-  for (let partition = 0; partition < config.partitions; partition++) {
-    const [nodes, { snapshotBytes }] = [nodesOf(config, partition), config]
-    const machine = judge.machineOf(partition, (step) => {
+  for (const [partition, nodes] of config.nodes.map(nodesOf).entries()) {
+    const steps = new Map<string, { count: number }>()
+    const machine = judge.machineOf(partition, (step, target) => {
+      const count = ++valueIn(steps, `${step} ${target}`, () => ({ count: 0 })).count
       if (step === "Finish") stage.situations.reached(partition === 0 ? situations[0] : situations[1])
       if (step === "Undo") stage.situations.reached("an undone split")
-      if (step !== "Note" && dice.isDrawn(config.frailty)) fork(restartOne)
+      if (step !== "Note" && dice.isDrawn(config.frailty / count)) fork(restartOne)
+      if (stepsThatMoveRows.has(step) && dice.isDrawn(config.rushes / count)) {
+        PubSub.publishUnsafe(rushed, Arr.getUnsafe(sites, target))
+      }
     })
     const [cluster, members] = [`partition-${partition}`, Site.membersOf(nodes)]
     const program = {
       services: suite.deployed.filter((service) => !builtInServices.includes(service)),
       protocols: builtIn.includes(protocol) ? [] : [protocol],
-      settings: { cluster, members, partition, protocol: protocol.name, snapshotBytes },
+      settings: { cluster, members, partition, protocol: protocol.name, snapshotBytes: config.snapshotBytes },
       references: Context.add(Context.make(Machine, machine), HeapShare, 0.05),
     }
     const site = yield* Site.make({
@@ -108,31 +124,49 @@ const deploy = Effect.fnUntraced(function* ({ config, protocol, suite }: Day, ju
     sites.push(site)
   }
   for (const { nodes, until } of sites) yield* until(() => nodes, Site.isFounded)
-  return { sites, faultsEnded, reach: yield* reachFrom("the clients") }
+  return { sites, faultsEnded, rushed, reach: yield* reachFrom("the clients") }
 })
+
+/** Pauses each of these targets for a moment, so that its split stays at one step, and calls all canaries meanwhile. */
+const rushAt = (targets: PubSub.PubSub<Site.Site>, canaries: Canaries, dice: Dice) => {
+  const pause = ({ hardware, nodes }: Site.Site) =>
+    Effect.acquireUseRelease(
+      Effect.sync(() => nodes.map((node) => hardware(node).pause())),
+      () => Effect.sleep(dice.oneOf(0, 100, 300, 300, 900)),
+      (ends) => Effect.sync(() => ends.forEach((end) => end())),
+    )
+  const rush = (target: Site.Site) => Effect.all([pause(target), canaries.rush], { concurrency: 2 })
+  return Stream.runDrain(Stream.mapEffect(Stream.fromPubSub(targets), rush, { concurrency: "unbounded" }))
+}
 
 const start = Effect.fnUntraced(function* ({ config, protocol, suite }: Day, stage: Stage) {
   const [dice, judge] = [new Dice(yield* Random.Random), new Judge(suite, stage, yield* Clock.Clock)]
   const [[workload], canaries] = [yield* workloadOf(suite, stage), new Canaries(dice, stage.violated)]
-  const { faultsEnded, reach, sites } = yield* deploy({ config, protocol, suite }, judge, stage)
+  const { faultsEnded, reach, rushed, sites } = yield* deploy({ config, protocol, suite }, judge, stage)
   const portsOf = ({ nodes }: Site.Site) => nodes.map(Site.clientPortOf)
-  const route = () => ({
+  const route = (): Route => ({
     transports: portsOf(Arr.getUnsafe(sites, dice.oneOf(0, ...judge.serving))).map(reach),
     transportTo: atClientPort(reach),
   })
+  const hastyRoute = () => faultsEnded.isOpen() ? route() : { ...route(), timeoutMs: config.timeoutMs }
+  const operators = yield* Effect.forEach(sites, (site) => make(portsOf(site).map(site.reach)))
+  if (config.beginsSplit && sites.length > 2) {
+    const first = Effect.flatMap(startSplits(operators.slice(0, 2), canaries, 0), ({ ended }) => ended)
+    yield* Effect.timeoutOption(Effect.scoped(first), timeoutMs)
+  }
   const burst = () => Effect.replicateEffect(canaries.act, dice.oneOf(1, 1, 3), { concurrency: 3 })
   const act = (client: string) => suite.called.length > 0 && dice.isDrawn(1 / 2) ? workload.act(client) : burst()
   const look = suite.called.length > 0 ? workload.look : act
   const recording = judge.calls.recording.bind(judge.calls)
-  const load = loadOf({ act, look, recording }, config, route, stage, (own) => own)
+  const load = loadOf({ act, look, recording }, config, hastyRoute, stage, (own) => own)
   const clients = new Clients(route, stage)
   const working = [
     ...yield* Effect.forEach(load.callers, (caller) => Effect.forkScoped(caller)),
     ...(yield* Effect.forEach(sites, (site) => startHandovers(site, config.resignEveryMs))).flat(),
   ]
   yield* Effect.forkScoped(clients.as(canaries.follow))
-  const operators = yield* Effect.forEach(sites, (site) => make(portsOf(site).map(site.reach)))
-  const splits = yield* startSplits(operators, canaries, config.splitsWithinMs)
+  const rush = Effect.updateService(rushAt(rushed, canaries, dice), ReplicatedClient, (own) => recording(own, "rush"))
+  const splits = yield* startSplits(operators, canaries, config.splitsWithinMs, clients.as(rush))
   const drain = Effect.gen(function* () {
     // Actors may send messages for ever.
     const sent = new Set(judge.whole.waiting)
@@ -187,8 +221,8 @@ export const onPartitions = (subjects: ReadonlyArray<Subject>): Subject => {
       const [config, suite] = [yield* drawConfig(protocol), withCanaries(yield* drawSuite)]
       return {
         mix: { ...config, protocol: protocol.name, called: suite.called.map(({ name }) => name) },
-        nodes: Arr.makeBy(config.partitions, (number) => nodesOf(config, number)).flat(),
-        limits: { canLose: 0, canLoseDisks: false, maxDown: config.nodes, maxDrift: 0.1 },
+        nodes: config.nodes.flatMap(nodesOf),
+        limits: { canLose: 0, canLoseDisks: false, maxDown: Math.max(...config.nodes), maxDrift: 0.1 },
         minority: "recovers too",
         boundMs: drainMs,
         restoreMs: drainMs,

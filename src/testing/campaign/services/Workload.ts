@@ -95,6 +95,8 @@ export interface Route {
   readonly transportTo: TransportTo
   /** Default: the usual client, which believes any node. */
   readonly makeClient?: typeof make
+  /** Default: `timeoutMs`. */
+  readonly timeoutMs?: number
 }
 
 /** The address that each call was first sent to, by session and request number. */
@@ -119,10 +121,10 @@ export class Clients {
 
   get #make() {
     return Effect.suspend(() => {
-      const { makeClient = make, transports, transportTo } = this.#route()
+      const { makeClient = make, timeoutMs: timeout = timeoutMs, transports, transportTo } = this.#route()
       const sent: Sent = new Map()
       return makeClient(transports.map((transport) => this.#watched(transport, sent)), {
-        timeout: timeoutMs,
+        timeout,
         transportTo: (contact) => {
           const transport = transportTo(contact)
           return transport && this.#watched(transport, sent)
