@@ -3,9 +3,12 @@ import { describe, expect, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { NodeId } from "../../../src/model/NodeId.ts"
 import type { Envelope } from "../../../src/network/Network.ts"
+import { raft as raftLog } from "../../../src/protocols/raft/layer.ts"
 import { Day, Plan, raft, type Tampering, withNodeCount } from "../../../src/testing/campaign/mod.ts"
 import type { Schedule } from "../../../src/testing/faults/mod.ts"
 import { kindOf } from "../../../src/testing/simulation/TriggeredFault.ts"
+import { onLog } from "../../catalogue/witnesses/logs.ts"
+import { testify } from "../../catalogue/witnesses/Witness.ts"
 
 const c = NodeId.make("c")
 
@@ -45,4 +48,9 @@ describe("A day reports", () => {
       })
       expect(violations).toMatch(/^\w+@. crashed: .*a slip/)
     }))
+})
+
+it.effect("a day takes two of five founders away only after their first election, which needs four", () => {
+  const day = onLog(raftLog, { settings: { nodes: 5, founds: true, minority: "is down" }, steps: () => Effect.void })
+  return Effect.map(testify(raft(), day), ({ violations }) => expect(violations).toEqual([]))
 })

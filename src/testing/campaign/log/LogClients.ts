@@ -184,10 +184,13 @@ export class LogClients implements LogHistory.LogHistory {
     })
   }
 
-  /** Whether a node is up, and has its vote. */
-  votes(node: NodeId): Effect.Effect<boolean> {
+  /** Whether a node is up, and has its vote. With `needsLeader`, it must also know a leader. */
+  votes(node: NodeId, needsLeader = false): Effect.Effect<boolean> {
     const status = this.#on(node)(Effect.flatMap(ReplicatedLog, ({ status }) => status))
-    return Effect.match(status, { onSuccess: ({ votes }) => votes, onFailure: () => false })
+    return Effect.match(status, {
+      onSuccess: ({ leader, votes }) => votes && (!needsLeader || Option.isSome(leader)),
+      onFailure: () => false,
+    })
   }
 
   /** Proposes at a node until a command is acknowledged, and then reads there until that succeeds too. */

@@ -36,15 +36,16 @@ import { vocabularyOf } from "./replicaChecks.ts"
 import { signingSituations } from "./Statements.ts"
 import { checkCalm, Traffic } from "./Traffic.ts"
 
-/** Waits until all founders have their votes. If that takes too long, the day will report it at its end. */
-const awaitFounding = (
-  nodes: ReadonlyArray<NodeId>,
-  votes: (node: NodeId) => Effect.Effect<boolean>,
-): Effect.Effect<void> =>
-  Effect.forEach(nodes, (node) => Effect.repeat(Effect.delay(votes(node), 10), { until: Boolean })).pipe(
-    Effect.timeoutOption(boundMs),
-    Effect.asVoid,
-  )
+/**
+ * Waits until all founders have their votes. The first election needs all but one of them, so it waits for that too if more
+ * may stay `away`. If that takes too long, the day will report it at its end.
+ */
+const awaitFounding = (clients: LogClients, nodes: ReadonlyArray<NodeId>, away: number): Effect.Effect<void> =>
+  Effect.forEach(nodes, (node) => Effect.repeat(Effect.delay(clients.votes(node, away > 1), 10), { until: Boolean }))
+    .pipe(
+      Effect.timeoutOption(boundMs),
+      Effect.asVoid,
+    )
 
 /**
  * Starts all nodes but the first as founders on empty disks, as a careless operator may. Then it empties the first disk
@@ -109,7 +110,7 @@ export const setupOf = (protocol: LogProtocol, config: DayConfig, tampering?: Ta
   const { founds, maxDown, maxDrift, minority, nodes } = config
   const canLoseDisks = config.canLoseDisks && protocol.disksThatMayBeLost(nodes) > 0
   // One of two members may lose its disk, but the other cannot go on without it.
-  const spare = canLose(protocol, config)
+  const [spare, away] = [canLose(protocol, config), spareOf(protocol, config)]
   const usual = { canLose: canLoseDisks ? 1 : spare, canLoseForEver: spare > 0, canLoseDisks }
   // Founders need each other. So faults may strike before they have their votes only if every node comes back whole.
   const strikesFounders = founds && minority === "recovers too" && !canLoseDisks
@@ -119,7 +120,7 @@ export const setupOf = (protocol: LogProtocol, config: DayConfig, tampering?: Ta
     nodes: names(nodes),
     limits: { ...losses, maxDown, maxDrift, needed: neededOf(protocol, names(nodes)) },
     minority,
-    away: spareOf(protocol, config),
+    away,
     boundMs: boundMsOf(protocol, nodes),
     restoreMs: boundMs,
     start: Effect.fnUntraced(function* (given, liars = []) {
@@ -130,7 +131,7 @@ export const setupOf = (protocol: LogProtocol, config: DayConfig, tampering?: Ta
       const claimed = { reads: protocol.reads !== "none", allPropose: allPropose(protocol) }
       const logClients = new LogClients(cluster, { ...config, ...claimed }, stage)
       const recovered = new Set<NodeId>()
-      if (founds && !strikesFounders) yield* awaitFounding(correct, (node) => logClients.votes(node))
+      if (founds && !strikesFounders) yield* awaitFounding(logClients, correct, away)
       for (const node of correct) yield* Effect.forkScoped(logClients.reader(node))
       const clients = yield* Effect.forEach(correct, (node) => Effect.forkScoped(logClients.client(node)))
       const handovers = yield* startHandovers(cluster, config.resignEveryMs)
