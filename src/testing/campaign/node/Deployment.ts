@@ -13,7 +13,7 @@ import * as View from "../../../model/View.ts"
 import type { NetworkService } from "../../../network/Network.ts"
 import type { Admission } from "../../../network/websocket/mod.ts"
 import { hasFixedMembers } from "../../../protocols/Claims.ts"
-import { VoteRegained } from "../../../protocols/log/events.ts"
+import { Served, VoteRegained } from "../../../protocols/log/events.ts"
 import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
 import { between, Entered } from "../../../protocols/reconfiguration/state.ts"
 import { ReplicatedLog, type ReplicatedLogService } from "../../../protocols/ReplicatedLog.ts"
@@ -62,6 +62,8 @@ class NodeChecker implements Watcher {
   readonly excused = new Set<NodeId>()
   /** How often a node has got its vote back on a new disk. */
   regained = 0
+  /** Called whenever a node sends parts of its snapshot. */
+  onTransfer: (() => void) | undefined
   readonly #stage: Stage
   readonly #first: View.View
   /** The nodes that have had a vote, and those of them that have lost their disks since. */
@@ -97,6 +99,7 @@ class NodeChecker implements Watcher {
     if (node !== undefined && this.excused.has(node)) return
     if (traced._tag !== "Emitted") return this.#pass(traced)
     const { event, self } = traced
+    if (is(Served, event) && event.received !== null) this.onTransfer?.()
     if (is(VoteRegained, event)) this.#regained(self.node)
     // Each node takes the addresses of view 1 from its own settings.
     else if (is(Entered, event) && event.view.number === 1) {

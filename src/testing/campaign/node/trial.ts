@@ -223,7 +223,7 @@ export const start = Effect.fnUntraced(function* (
     const isQuiet = config.rhythm.quietMs > 0
     if (isQuiet) yield* stopLoad
     // A new leader sends its own snapshot from the start. In tiny parts, none would arrive between two handovers.
-    else if (areKnobsLowered()) yield* Fiber.interruptAll(handovers)
+    else if (areKnobsLowered()) deployment.checker.onTransfer = () => handovers.forEach((one) => one.interruptUnsafe())
     const regained = deployment.checker.regained
     yield* Effect.delay(recovery.begin(working), 1)
     if (isQuiet && deployment.checker.regained > regained) {
