@@ -13,7 +13,7 @@ import { maxMessageLength } from "../../services/groups/limits.ts"
 import type { Event, View } from "../../services/groups/Member.ts"
 import * as ProcessGroup from "../../services/groups/ProcessGroup.ts"
 import { ProcessGroups } from "../../services/groups/service.ts"
-import { between, oneOf, pick } from "../campaign/chance.ts"
+import { between, oneOf, pick, together } from "../campaign/chance.ts"
 import { ofService } from "../campaign/services/subject.ts"
 import type { Stage, Subject } from "../campaign/Subject.ts"
 import { LockHistory } from "../checking/mod.ts"
@@ -81,13 +81,7 @@ function* membershipsOf(histories: ReadonlyArray<ProcessHistory>) {
   }
 }
 
-function* pairsOf<A>(all: ReadonlyArray<A>): Generator<readonly [A, A]> {
-  let before: readonly [A] | undefined
-  for (const next of all) {
-    if (before !== undefined) yield [before[0], next]
-    before = [next]
-  }
-}
+const pairsOf = <A>(all: ReadonlyArray<A>): ReadonlyArray<readonly [A, A]> => Array.zip(all, all.slice(1))
 
 /** All members read stretches of one sequence: whoever reads on after an event reads the same next one. */
 const disagreements = (histories: ReadonlyArray<ProcessHistory>): ReadonlyArray<string> => {
@@ -294,8 +288,6 @@ const drawShape = (dice: Dice): GroupShape => {
   }
 }
 
-const all = { concurrency: "unbounded", discard: true } as const
-
 const upTo = (ms: number) => Effect.flatMap(Random.next, (drawn) => Effect.sleep(drawn * ms))
 
 /** The processes of one day. Each joins some groups, takes part for a moment, and then leaves or goes silent. */
@@ -346,7 +338,7 @@ class GroupClients {
           dice.isDrawn(1 / 5) ? bystander : briefly(this.takePart(`${name}.${seat}`, connection)),
           dice.oneOf(0, dice.below(5 * pauseMs)),
         ))
-      const working = yield* Effect.forkIn(Effect.all(members, all), outer)
+      const working = yield* Effect.forkIn(Effect.all(members, together), outer)
       // A silent process would wait for a new lease for ever.
       const silence = Effect.repeat(Effect.sleep(timeToLiveMs), { until: () => connection.isCut })
       yield* briefly(Effect.raceFirst(Fiber.join(working), silence))
@@ -487,7 +479,7 @@ class GroupClients {
       this.stage.violated(`answers: after ${textOf(message)}, a member has the state [${state.messages.join(" ")}]`)
     })
     // The sends must start in the order of their counts.
-    return withDice((dice) => Effect.forEach(messages, (message) => send(message, dice), all)).pipe(
+    return withDice((dice) => Effect.forEach(messages, (message) => send(message, dice), together)).pipe(
       Effect.provideService(Scheduler.PreventSchedulerYield, true),
     )
   }

@@ -17,6 +17,7 @@ import { SkewMeter } from "../faults/skew.ts"
 import { Events } from "../simulation/Events.ts"
 import { Knobs } from "../simulation/Knobs.ts"
 import { Nemesis, Simulation } from "../simulation/mod.ts"
+import { untilDone } from "./chance.ts"
 import { drawKnobs, outgrows, scaled } from "./knobs.ts"
 import { graceMs, maxMessagesPerSecond, maxViolations } from "./limits.ts"
 import type { Plan } from "./Plan.ts"
@@ -180,16 +181,10 @@ class Day implements Stage {
         setup
       const liars = this.#liars
       const doomed = [...new Set([...Schedule.doomed(schedule, nodes), ...liars])]
-      const rank = (node: NodeId) =>
-        liars.includes(node)
-          ? 3
-          : needed.includes(node)
-          ? -1
-          : doomed.includes(node)
-          ? 2
-          : schedule.faulty.includes(node)
-          ? 1
-          : 0
+      const rank = (node: NodeId) => {
+        if (needed.includes(node) && !liars.includes(node)) return -1
+        return [nodes, schedule.faulty, doomed, liars].findLastIndex((group) => group.includes(node))
+      }
       // A node that lost its disk needs all other nodes before it can vote again. So it is the first to stay away, or
       // no node stays away.
       const order = (yield* Random.shuffle(nodes)).toSorted((a, b) => rank(a) - rank(b))
@@ -205,12 +200,10 @@ class Day implements Stage {
   /** Reports the nodes that do not get their votes back in time. */
   #awaitVotes({ cluster, votes }: Trial): Effect.Effect<void> {
     if (votes === undefined) return Effect.void
-    const awaitVote = (node: NodeId): Effect.Effect<void> =>
-      Effect.flatMap(votes(node), (has) => has ? Effect.void : Effect.delay(awaitVote(node), 50))
     const { restoreMs } = this.#plan.setup
     return Effect.forEach(
       cluster.nodes.filter((node) => this.#isCorrect(node)),
-      (node) => this.#within(restoreMs, `${node} did not get its vote back`, awaitVote(node)),
+      (node) => this.#within(restoreMs, `${node} did not get its vote back`, untilDone(() => votes(node), 50)),
       { ...all, discard: true },
     )
   }

@@ -45,6 +45,13 @@ export const between = (min: number, max: number): Effect.Effect<number> => Rand
 export const sleepAbout = (meanMs: number): Effect.Effect<void> =>
   Effect.flatMap(Random.nextBetween(0, 2 * meanMs), Effect.sleep)
 
+/** Repeats an attempt until it returns true, with this pause after each other one. */
+export const untilDone = (attempt: () => Effect.Effect<boolean>, pauseMs: number): Effect.Effect<void> =>
+  Effect.flatMap(attempt(), (isDone) => isDone ? Effect.void : Effect.delay(untilDone(attempt, pauseMs), pauseMs))
+
+/** Options that run all effects at once, and drop their results. */
+export const together = { concurrency: "unbounded", discard: true } as const
+
 /** A good link: 1 to 10 ms of delay, without losses. */
 export const calm: Link.Link = { ...Link.perfect, delay: Link.uniform(1, 10) }
 

@@ -17,6 +17,7 @@ import { isWaiting } from "../../../replicated/machine/transactions/Scheduler.ts
 import type { OpenTransaction } from "../../../replicated/machine/transactions/Transactions.ts"
 import * as Wire from "../../../replicated/wire/transactions.ts"
 import { builtIn } from "../../../serve/protocols.ts"
+import { together } from "../../campaign/chance.ts"
 import { ignoringUndeclared, logSituations } from "../../campaign/claims.ts"
 import { machinesOf } from "../../campaign/node/config.ts"
 import type { Deployment, Software } from "../../campaign/node/Deployment.ts"
@@ -192,8 +193,6 @@ export interface Bug {
 /** How long records may outlive the load: the longest timeout of a transaction, and then some elections. */
 const cleanupMs = 5000 + answerMs
 
-const all = { concurrency: "unbounded", discard: true } as const
-
 const idle: Node.Load = { callers: [], insist: Effect.void, look: Effect.void }
 
 const banks = { paris: bankOf("paris"), tokyo: bankOf("tokyo"), lima: bankOf("lima") }
@@ -226,12 +225,7 @@ const deploy = Effect.fnUntraced(function* (config: BankConfig, protocols: Both<
       deployed.set(city, deployment)
       return idle
     })
-    return {
-      links: [...links.values()],
-      checker,
-      trial,
-      deployment: yield* Effect.orDie(Effect.fromNullishOr(deployed.get(city))),
-    }
+    return { links: [...links.values()], checker, trial }
   })
   return yield* inEach(config, start, { concurrency: "unbounded" })
 })
@@ -322,7 +316,7 @@ const start: (
       troubleEveryMs === null || isCalm
         ? Effect.void
         : Effect.asVoid(FiberSet.run(linkFaults, link.injectFaults(troubleEveryMs)))
-    const [clusters, dice] = [perCity(sites, (_, { deployment }) => deployment), new Dice(yield* Random.Random)]
+    const [clusters, dice] = [perCity(sites, (_, { trial }) => trial.deployment), new Dice(yield* Random.Random)]
     const { client = (same) => same } = bug
     const day: Day = { config, clusters, dice, stage, expose, client, isCalm: () => isCalm }
     const clients = new BankClients({
@@ -353,11 +347,11 @@ const start: (
       clients,
       cluster: combineTargets(trials.map(({ cluster }) => cluster)),
       insist: (node) =>
-        Effect.all([calm, Effect.forEach(trials, ({ insist }) => insist(node), all), contend], { discard: true }),
-      rest: Effect.all([Fiber.interruptAll(load), cleanup, Effect.forEach(trials, ({ rest }) => rest, all)], {
+        Effect.all([calm, Effect.forEach(trials, ({ insist }) => insist(node), together), contend], { discard: true }),
+      rest: Effect.all([Fiber.interruptAll(load), cleanup, Effect.forEach(trials, ({ rest }) => rest, together)], {
         discard: true,
       }),
-      settle: Effect.all([Effect.forEach(trials, ({ settle }) => settle, all), clients.close, cleanup], {
+      settle: Effect.all([Effect.forEach(trials, ({ settle }) => settle, together), clients.close, cleanup], {
         discard: true,
       }),
       verdict: Effect.sync(() => ledger.verdict()),

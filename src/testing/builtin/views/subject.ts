@@ -14,7 +14,7 @@ import { raft } from "../../../protocols/raft/layer.ts"
 import { layer } from "../../../protocols/reconfiguration/layer.ts"
 import * as Setup from "../../../protocols/reconfiguration/Setup.ts"
 import { viewstamped } from "../../../protocols/viewstamped/layer.ts"
-import { between, calm, oneOf } from "../../campaign/chance.ts"
+import { between, calm, oneOf, together } from "../../campaign/chance.ts"
 import { boundMs, drawLogConfig, electionTimeoutMs, lease } from "../../campaign/log/config.ts"
 import { LogClients, logClientSituations } from "../../campaign/log/LogClients.ts"
 import { checkCalm, Traffic } from "../../campaign/log/Traffic.ts"
@@ -54,7 +54,7 @@ const burst = (clients: LogClients, node: NodeId): Effect.Effect<void> =>
   Effect.forEach(
     [clients.propose(node), clients.propose(node), clients.readIndex(node)],
     (ask) => Effect.flatMap(oneOf(0, 1, 5, 15), (ms) => ms === 0 ? ask : Effect.delay(ask, ms)),
-    { concurrency: "unbounded", discard: true },
+    together,
   )
 
 const start = Effect.fnUntraced(

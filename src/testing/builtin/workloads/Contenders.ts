@@ -11,6 +11,7 @@ import * as Transaction from "../../../replicated/client/transactions/Transactio
 import type { Changes, WatchOptions } from "../../../replicated/client/TypedClient.ts"
 import type { Exit } from "../../../replicated/wire/messages.ts"
 import type { Position, Topics } from "../../../replicated/wire/watches.ts"
+import { together } from "../../campaign/chance.ts"
 import { boundMs } from "../../campaign/log/config.ts"
 import { mayBeDone, type Workload } from "../../campaign/services/Workload.ts"
 import type { Stage } from "../../campaign/Subject.ts"
@@ -75,8 +76,6 @@ export const drawContention = (dice: Dice, ...kinds: ReadonlyArray<Operation<nev
 
 const rollback = { _tag: "Rollback" } as const
 
-const all = { concurrency: "unbounded", discard: true } as const
-
 /** A full node refuses a call before the log sees it. That says nothing about an earlier call with the same key. */
 const isFromLog = (exit: Exit): boolean => exit._tag !== "Failure" || !Predicate.isTagged(exit.error, "LimitExceeded")
 
@@ -130,7 +129,7 @@ export class Contenders<State, Call, Read extends Call, Change> implements Workl
     const step = Effect.andThen(this.#operate, () => rereads ? Effect.ignore(this.#call(read)) : Effect.void)
     yield* Effect.forkScoped(this.watchAll)
     for (let count = 0; count < watches; count++) yield* Effect.forkScoped(this.#watchSome(dice))
-    yield* Effect.replicateEffect(Effect.replicateEffect(step, 3), lanes, all)
+    yield* Effect.replicateEffect(Effect.replicateEffect(step, 3), lanes, together)
     yield* this.#call(this.#driver.drawWrite(dice))
   }, Effect.scoped)
 
@@ -257,6 +256,6 @@ export class Contenders<State, Call, Read extends Call, Change> implements Workl
             Effect.sync(() => this.#stage.violated(`the live query ${JSON.stringify(read)} is behind`, "liveness")),
         }),
       )
-    yield* Effect.replicateEffect(Effect.andThen(this.#operate, Effect.forEach(reads, catchUp, all)), 6)
+    yield* Effect.replicateEffect(Effect.andThen(this.#operate, Effect.forEach(reads, catchUp, together)), 6)
   }, Effect.scoped)
 }

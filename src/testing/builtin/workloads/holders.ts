@@ -12,6 +12,7 @@ import type * as ReplicatedService from "../../../replicated/ReplicatedService.t
 import { ofThing } from "../../../services/claims/Claims.ts"
 import { Election, type Master } from "../../../services/election/mod.ts"
 import { LockServer } from "../../../services/lock/mod.ts"
+import { together } from "../../campaign/chance.ts"
 import { ofService, type Options } from "../../campaign/services/subject.ts"
 import type { Stage, Subject, Workload } from "../../campaign/Subject.ts"
 import { LockHistory } from "../../checking/mod.ts"
@@ -103,8 +104,6 @@ const promptMs = 1000
 
 const nowMs = Effect.map(Clock.Clock, monotonicMs)
 
-const all = { concurrency: "unbounded", discard: true } as const
-
 /** A client that hears its answers late, and is cut off after a few calls. */
 const fading = (dice: Dice) => (own: ReplicatedClientService): ReplicatedClientService => {
   let left = dice.spread(1, 8)
@@ -161,7 +160,7 @@ export class Holders implements Workload {
     withDice(Effect.fnUntraced({ self: this }, function* (dice) {
       for (const thing of this.#shape.things) yield* this.#use(dice, client, thing, this.#shape.terms)
       const thing = this.#newThing()
-      const [took] = yield* Effect.timed(Effect.replicateEffect(this.#contend(thing, 1, 60_000), 4, all))
+      const [took] = yield* Effect.timed(Effect.replicateEffect(this.#contend(thing, 1, 60_000), 4, together))
       const left = Duration.toMillis(took) < promptMs ? yield* this.#claims.holderOf(thing) : null
       if (left === null) return
       this.#stage.violated(`all callers have left, but ${left.owner} still holds "${thing}"`, "liveness")
@@ -189,7 +188,7 @@ export class Holders implements Workload {
     yield* Effect.all([
       Effect.ignore(Effect.replicateEffect(line.step(dice), steps)),
       ...Effect.replicate(claim, lanes),
-    ], all)
+    ], together)
     yield* this.#use(dice, client, second, { ...terms, useMs: 0 })
   }, Effect.scoped)
 

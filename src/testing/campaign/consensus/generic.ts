@@ -11,12 +11,11 @@ import type { GenericProtocol } from "../../../protocols/generic/GenericProtocol
 import { type Access, readsAndWrites } from "../../../protocols/generic/relations.ts"
 import { GenericBroadcast } from "../../../protocols/GenericBroadcast.ts"
 import { Checker, format, missingAt } from "../../checking/GenericHistory.ts"
-import type { Cluster } from "../../simulation/mod.ts"
-import { oneOf, pick } from "../chance.ts"
+import { oneOf, pick, together } from "../chance.ts"
 import type { Stage, Subject, Tampering } from "../Subject.ts"
 import type { Judged } from "../Verdict.ts"
 import type { Watcher } from "../watchedCluster.ts"
-import { type Clients, currentInstances, ofRoles, type RolesConfig, type Usage } from "./ofRoles.ts"
+import { type Clients, currentInstances, ofRoles, type Scene, type Usage } from "./ofRoles.ts"
 
 type Milestone = "committed" | "executed"
 
@@ -34,26 +33,17 @@ class GenericClients implements Clients {
   /** The nodes that must go on after the faults. */
   readonly #healed = new Set<NodeId>()
   #orderedInFaults = 0
-  readonly #cluster: Cluster.Cluster<GenericBroadcast, unknown>
-  readonly #config: RolesConfig
-  readonly #stage: Stage
+  readonly #scene: Scene<GenericBroadcast>
   readonly #checker: Checker
 
-  constructor(
-    cluster: Cluster.Cluster<GenericBroadcast, unknown>,
-    config: RolesConfig,
-    stage: Stage,
-    checker: Checker,
-  ) {
-    this.#cluster = cluster
-    this.#config = config
-    this.#stage = stage
+  constructor(scene: Scene<GenericBroadcast>, checker: Checker) {
+    this.#scene = scene
     this.#checker = checker
   }
 
   /** All clients wake at the same moments, so that their commands compete. */
   client(node: NodeId): Effect.Effect<never> {
-    const periodMs = 2 * this.#config.thinkMs
+    const periodMs = 2 * this.#scene.config.thinkMs
     return Effect.forever(Effect.gen({ self: this }, function* () {
       yield* Effect.sleep(yield* Random.nextBetween(1, 30))
       const keys = yield* this.#keys()
@@ -77,7 +67,7 @@ class GenericClients implements Clients {
   }
 
   rested(): Effect.Effect<void> {
-    return Effect.forEach(this.#healed, (node) => this.insistOnAll(node), { concurrency: "unbounded", discard: true })
+    return Effect.forEach(this.#healed, (node) => this.insistOnAll(node), together)
   }
 
   insistOnAll(node: NodeId): Effect.Effect<void> {
@@ -86,7 +76,7 @@ class GenericClients implements Clients {
     return Effect.map(Effect.repeat(missing, { ...patiently, until: (ids) => ids.length === 0 }), (ids) => {
       if (ids.length === 0) return
       const what = `${counted(ids.length, "chosen command")} within ${boundMs} ms, starting with ${ids[0]}`
-      this.#stage.violated(`${node} did not execute ${what}`, "liveness")
+      this.#scene.stage.violated(`${node} did not execute ${what}`, "liveness")
     })
   }
 
@@ -97,9 +87,10 @@ class GenericClients implements Clients {
 
   /** The watcher has reported each violation at its moment. */
   verdict(): ReadonlyArray<string> {
+    const { reached } = this.#scene.stage.situations
     for (const id of this.#abandoned) {
-      this.#stage.situations.reached(situations.abandoned)
-      if (this.#checker.history.commands.get(id)?.status === "executed") this.#stage.situations.reached(situations.late)
+      reached(situations.abandoned)
+      if (this.#checker.history.commands.get(id)?.status === "executed") reached(situations.late)
     }
     return []
   }
@@ -109,7 +100,7 @@ class GenericClients implements Clients {
   }
 
   #keys(): Effect.Effect<ReadonlyArray<string>> {
-    const { instances, turnMs } = this.#config
+    const { instances, turnMs } = this.#scene.config
     // Keys outlast a fault, so that new commands meet those which it has left undecided.
     return currentInstances({ instances: instances + 1, turnMs: Math.max(turnMs, 2000) })
   }
@@ -117,7 +108,7 @@ class GenericClients implements Clients {
   /** Submits a command, and returns whether it got so far. */
   #call(node: NodeId, operation: Access, awaited: Milestone): Effect.Effect<boolean> {
     return Effect.isSuccess(
-      this.#cluster.on(node)(Effect.gen({ self: this }, function* () {
+      this.#scene.cluster.on(node)(Effect.gen({ self: this }, function* () {
         const submission = yield* (yield* GenericBroadcast).submit(operation)
         yield* Effect.onError(submission[awaited], () => Effect.sync(() => this.#abandoned.push(submission.command.id)))
       })),
@@ -145,7 +136,7 @@ export const usageOf = (protocol: GenericProtocol): Usage<GenericBroadcast> => {
     situations: Object.values(situations),
     boundMs,
     checks: (_, stage) => ({ watchers: [watcherOf(checkerOf(stage), stage)], judged: {} }),
-    clients: (cluster, config, stage) => new GenericClients(cluster, config, stage, checkerOf(stage)),
+    clients: (scene) => new GenericClients(scene, checkerOf(scene.stage)),
   }
 }
 

@@ -12,7 +12,7 @@ import type { Options } from "../../../protocols/Roles.ts"
 import type { Timeouts } from "../../../protocols/Timeouts.ts"
 import type { Storage } from "../../../storage/Storage.ts"
 import type { Cluster } from "../../simulation/mod.ts"
-import { bySize, calm, oneOf } from "../chance.ts"
+import { bySize, calm, oneOf, together } from "../chance.ts"
 import { drawSizes, neededOf, type Sizes, spareOf } from "../sizes.ts"
 import type { ClientOperations, SetupWith, Stage, Subject, Tampering } from "../Subject.ts"
 import type { Judged } from "../Verdict.ts"
@@ -85,6 +85,14 @@ export const currentInstances = (
     (nowMs) => Array.from({ length: instances }, (_, index) => `i${Math.floor(nowMs / turnMs)}.${index}`),
   )
 
+/** What the clients of a day work with. */
+export interface Scene<R> {
+  readonly cluster: Cluster.Cluster<R, unknown>
+  readonly config: RolesConfig
+  readonly stage: Stage
+  readonly liars: ReadonlyArray<NodeId>
+}
+
 /** The clients of a day, and what they have observed. */
 export interface Clients {
   /** Makes calls at a node from time to time, over all the node's lives. */
@@ -113,12 +121,7 @@ export interface Usage<R> {
   readonly situations: ReadonlyArray<string>
   /** How soon a call completes after the faults. Default: ten timeouts. */
   readonly boundMs?: number
-  readonly clients: (
-    cluster: Cluster.Cluster<R, unknown>,
-    config: RolesConfig,
-    stage: Stage,
-    liars: ReadonlyArray<NodeId>,
-  ) => Clients
+  readonly clients: (scene: Scene<R>) => Clients
   readonly checks?: (config: RolesConfig, stage: Stage, liars: ReadonlyArray<NodeId>) => Checks
 }
 
@@ -159,7 +162,7 @@ export const setupOf = <R>(
         combineWatchers(crashes(stage), ...checks.watchers),
         tampering,
       )
-      const clients = usage.clients(cluster, config, stage, liars)
+      const clients = usage.clients({ cluster, config, stage, liars })
       const fibers = yield* Effect.forEach(correct, (node) => Effect.forkScoped(clients.client(node)))
       return {
         cluster: { ...cluster, allLead: protocol.kind === "generic" },
@@ -167,10 +170,7 @@ export const setupOf = <R>(
         faultsEnded: () => clients.faultsEnded?.(),
         insist: (node) => clients.insist(node),
         rest: Effect.andThen(Fiber.interruptAll(fibers), () => clients.rested?.() ?? Effect.void),
-        settle: Effect.forEach(correct, (node) => clients.insistOnAll(node), {
-          concurrency: "unbounded",
-          discard: true,
-        }),
+        settle: Effect.forEach(correct, (node) => clients.insistOnAll(node), together),
         verdict: Effect.sync(() => clients.verdict()),
         judged: () => ({ ...clients.judged(), ...checks.judged }),
         told: () => clients.told?.() ?? { operations: [], wrong: [] },

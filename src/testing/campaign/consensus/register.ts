@@ -10,12 +10,11 @@ import { type RegisterClaims, skewOf } from "../../../protocols/Claims.ts"
 import { Register, type RegisterService } from "../../../protocols/Register.ts"
 import type { RegisterProtocol } from "../../../protocols/register/RegisterProtocol.ts"
 import { format, Models } from "../../checking/mod.ts"
-import type { Cluster } from "../../simulation/mod.ts"
-import { oneOf, pick } from "../chance.ts"
+import { oneOf, pick, together } from "../chance.ts"
 import { Operations } from "../services/Workload.ts"
-import { type ClientOperations, type Stage, type Subject, type Tampering, tamperingForms } from "../Subject.ts"
+import { type ClientOperations, type Subject, type Tampering, tamperingForms } from "../Subject.ts"
 import type { Judged } from "../Verdict.ts"
-import { type Clients, currentInstances, ofRoles, type RolesConfig, type Usage } from "./ofRoles.ts"
+import { type Clients, currentInstances, ofRoles, type Scene, type Usage } from "./ofRoles.ts"
 
 /** The situations that a campaign of a protocol for registers should reach. */
 const situationsOf = ({ swaps }: RegisterClaims): ReadonlyArray<string> => [
@@ -56,34 +55,25 @@ export class RegisterClients implements Clients {
   #completed = 0
   #completedInFaults = 0
   #isUndecided = false
-  readonly #cluster: Cluster.Cluster<Register, unknown>
-  readonly #config: RolesConfig
-  readonly #stage: Stage
+  readonly #scene: Scene<Register>
   /** A swap, or a write if the protocol has no swaps. */
   readonly #change: "Put" | "CompareAndSwap"
   /** How many reads follow a burst. A lease goes wrong only in its last moments, which a burst rarely meets. */
   readonly #lateReads: number
 
-  constructor(
-    cluster: Cluster.Cluster<Register, unknown>,
-    config: RolesConfig,
-    stage: Stage,
-    claims: RegisterClaims,
-  ) {
-    this.#cluster = cluster
-    this.#config = config
-    this.#stage = stage
+  constructor(scene: Scene<Register>, claims: RegisterClaims) {
+    this.#scene = scene
     this.#change = claims.swaps ? "CompareAndSwap" : "Put"
     this.#lateReads = skewOf(claims) < Infinity ? 8 : 0
   }
 
   /** Two clients per node. All clients wake at the same moments, so that their calls compete. */
   client(node: NodeId): Effect.Effect<never> {
-    const periodMs = 4 * this.#config.thinkMs
+    const periodMs = 4 * this.#scene.config.thinkMs
     const burst = Effect.fnUntraced({ self: this }, function* (client: string) {
       yield* Effect.sleep(periodMs - (yield* Clock.currentTimeMillis) % periodMs + (yield* Random.nextBetween(1, 30)))
       if (yield* Random.nextBoolean) return
-      const name = yield* pick((yield* currentInstances(this.#config)).slice(0, 2))
+      const name = yield* pick((yield* currentInstances(this.#scene.config)).slice(0, 2))
       for (let calls = 0; calls < 3; calls++) {
         const _tag = yield* oneOf<Input["_tag"]>("Get", "Get", "Put", this.#change)
         yield* this.call(client, node, this.#input(_tag, client, name))
@@ -105,9 +95,7 @@ export class RegisterClients implements Clients {
 
   insistOnAll(node: NodeId): Effect.Effect<void> {
     const read = (name: string) => this.#repeat(this.call(`${node}/${name}`, node, { _tag: "Get", name }))
-    return Effect.suspend(() =>
-      Effect.forEach([...this.#latest.keys()], read, { concurrency: "unbounded", discard: true })
-    )
+    return Effect.suspend(() => Effect.forEach([...this.#latest.keys()], read, together))
   }
 
   faultsEnded(): void {
@@ -148,7 +136,7 @@ export class RegisterClients implements Clients {
   /** Makes and records a call, unless its node is down. Returns whether the call has completed. */
   call(client: string, node: NodeId, input: Input): Effect.Effect<boolean> {
     return Effect.gen({ self: this }, function* () {
-      const { on, up } = this.#cluster
+      const { on, up } = this.#scene.cluster
       if (!(yield* up).includes(node)) return false
       if (!this.#latest.has(input.name)) this.#latest.set(input.name, null)
       const call = on(node)(Effect.flatMap(Register, (register) => perform(register, input)))
@@ -160,7 +148,7 @@ export class RegisterClients implements Clients {
           return true
         },
         onFailure: () => {
-          this.#stage.situations.reached("a call with an unknown outcome")
+          this.#scene.stage.situations.reached("a call with an unknown outcome")
           if (input._tag !== "Get") this.#doubtful.add(input.value)
           return false
         },
@@ -169,7 +157,7 @@ export class RegisterClients implements Clients {
   }
 
   #returned(input: Input, output: Models.KeyValueOutput): void {
-    const { reached } = this.#stage.situations
+    const { reached } = this.#scene.stage.situations
     this.#completed++
     if (input._tag === "CompareAndSwap") {
       reached(output === true ? "a swap that found the expected value" : "a swap that found another value")
@@ -185,7 +173,7 @@ export class RegisterClients implements Clients {
 export const usageOf = (protocol: RegisterProtocol): Usage<Register> => ({
   layer: protocol.layer,
   situations: situationsOf(protocol),
-  clients: (cluster, config, stage) => new RegisterClients(cluster, config, stage, protocol),
+  clients: (scene) => new RegisterClients(scene, protocol),
 })
 
 /** A protocol for registers as a subject. What its clients observe must be linearizable. `tampering` can plant a bug. */

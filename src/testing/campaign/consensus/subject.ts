@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Effect, Random } from "effect"
+import { Effect } from "effect"
 import { checkOptions } from "../../../internal/options.ts"
 import type { NodeId } from "../../../model/NodeId.ts"
 import { majority } from "../../../model/Quorum.ts"
@@ -11,11 +11,10 @@ import { nearestSize } from "../../../protocols/Claims.ts"
 import { Consensus } from "../../../protocols/Consensus.ts"
 import type { ConsensusProtocol } from "../../../protocols/consensus/ConsensusProtocol.ts"
 import { ConsensusHistory } from "../../checking/mod.ts"
-import type { Cluster } from "../../simulation/mod.ts"
-import { sleepAbout } from "../chance.ts"
-import { type Stage, type Subject, type Tampering, tamperingForms } from "../Subject.ts"
+import { pick, sleepAbout, together, untilDone } from "../chance.ts"
+import { type Subject, type Tampering, tamperingForms } from "../Subject.ts"
 import type { Judged } from "../Verdict.ts"
-import { type Clients, currentInstances, ofRoles, type RolesConfig, type Usage } from "./ofRoles.ts"
+import { type Clients, currentInstances, ofRoles, type Scene, type Usage } from "./ofRoles.ts"
 import { followsPaxos, PaxosChecker, paxosSituations } from "./PaxosChecker.ts"
 
 /** The situations that a campaign of any consensus protocol should reach. */
@@ -29,27 +28,15 @@ class ConsensusClients implements Clients, ConsensusHistory.ConsensusHistory {
   readonly proposed = new Map<string, Set<string>>()
   readonly learned: Array<ConsensusHistory.Learned> = []
   #count = 0
-  readonly #on: Cluster.Cluster<Consensus, unknown>["on"]
-  readonly #config: Pick<RolesConfig, "instances" | "thinkMs" | "turnMs">
-  readonly #stage: Stage
-  /** A liar may propose any value, so validity cannot be judged. */
-  readonly #hasLiars: boolean
+  readonly #scene: Scene<Consensus>
 
-  constructor(
-    { on }: Cluster.Cluster<Consensus, unknown>,
-    config: Pick<RolesConfig, "instances" | "thinkMs" | "turnMs">,
-    stage: Stage,
-    hasLiars = false,
-  ) {
-    this.#hasLiars = hasLiars
-    this.#on = on
-    this.#config = config
-    this.#stage = stage
+  constructor(scene: Scene<Consensus>) {
+    this.#scene = scene
   }
 
   /** Proposes for all current instances at a node until it has learned their values. */
   insist(node: NodeId): Effect.Effect<void> {
-    return Effect.flatMap(currentInstances(this.#config), (instances) => this.#settle(node, instances))
+    return Effect.flatMap(currentInstances(this.#scene.config), (instances) => this.#settle(node, instances))
   }
 
   /** Proposes for all instances of the day at a node until it has learned their values. */
@@ -59,12 +46,9 @@ class ConsensusClients implements Clients, ConsensusHistory.ConsensusHistory {
 
   /** Proposes at a node from time to time, for a random current instance, over all the node's lives. */
   client(node: NodeId): Effect.Effect<never> {
-    const instance = Effect.flatMap(
-      currentInstances(this.#config),
-      (instances) => Effect.orDie(Random.choice(instances)),
-    )
+    const instance = Effect.flatMap(currentInstances(this.#scene.config), pick)
     const proposal = Effect.flatMap(instance, (instance) => this.#propose(node, instance))
-    return Effect.forever(Effect.andThen(sleepAbout(this.#config.thinkMs), Effect.forkChild(proposal)))
+    return Effect.forever(Effect.andThen(sleepAbout(this.#scene.config.thinkMs), Effect.forkChild(proposal)))
   }
 
   verdict(): ReadonlyArray<string> {
@@ -72,7 +56,7 @@ class ConsensusClients implements Clients, ConsensusHistory.ConsensusHistory {
   }
 
   judged(): Judged {
-    const what = this.#hasLiars ? "agreement on an instance" : "agreement and validity of an instance"
+    const what = this.#scene.liars.length > 0 ? "agreement on an instance" : "agreement and validity of an instance"
     return { [what]: new Set(this.learned.map(({ instance }) => instance)).size }
   }
 
@@ -81,15 +65,18 @@ class ConsensusClients implements Clients, ConsensusHistory.ConsensusHistory {
     return Effect.suspend(() => {
       const value = `${node}${this.#count++}`
       this.proposed.set(instance, (this.proposed.get(instance) ?? new Set()).add(value))
-      const proposal = this.#on(node)(Effect.flatMap(Consensus, ({ propose }) => propose(instance, value)))
+      const proposal = this.#scene.cluster.on(node)(
+        Effect.flatMap(Consensus, ({ propose }) => propose(instance, value)),
+      )
       return Effect.match(proposal, {
         onSuccess: (chosen) => {
-          if (chosen !== value) this.#stage.situations.reached("a proposal that lost to another")
-          if (this.#hasLiars) this.proposed.get(instance)?.add(String(chosen))
+          if (chosen !== value) this.#scene.stage.situations.reached("a proposal that lost to another")
+          // A liar may propose any value, so validity cannot be judged.
+          if (this.#scene.liars.length > 0) this.proposed.get(instance)?.add(String(chosen))
           return this.learned.push({ learner: node, instance, value: String(chosen) }) > 0
         },
         onFailure: () => {
-          this.#stage.situations.reached("a proposal with an unknown outcome")
+          this.#scene.stage.situations.reached("a proposal with an unknown outcome")
           return false
         },
       })
@@ -97,12 +84,7 @@ class ConsensusClients implements Clients, ConsensusHistory.ConsensusHistory {
   }
 
   #settle(node: NodeId, instances: ReadonlyArray<string>): Effect.Effect<void> {
-    const settle = (instance: string): Effect.Effect<void> =>
-      Effect.flatMap(
-        this.#propose(node, instance),
-        (isDone) => isDone ? Effect.void : Effect.andThen(Effect.sleep(1), settle(instance)),
-      )
-    return Effect.forEach(instances, settle, { concurrency: "unbounded", discard: true })
+    return Effect.forEach(instances, (instance) => untilDone(() => this.#propose(node, instance), 1), together)
   }
 }
 
@@ -113,7 +95,7 @@ export const usageOf = (protocol: ConsensusProtocol): Usage<Consensus> => {
   return {
     layer: protocol.layer,
     situations: [...isPaxos ? paxosSituations : [], ...situations],
-    clients: (cluster, config, stage, liars) => new ConsensusClients(cluster, config, stage, liars.length > 0),
+    clients: (scene) => new ConsensusClients(scene),
     checks: ({ canLoseDisks, nodes, quorums }, stage, liars) =>
       isPaxos && liars.length === 0 && !canLoseDisks && followsPaxos(protocol, nodes, quorums)
         ? { watchers: [new PaxosChecker(stage, quorums.phase2)], judged: { "the roles' messages and disks": 1 } }

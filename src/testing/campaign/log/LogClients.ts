@@ -17,7 +17,7 @@ import {
 } from "../../../protocols/ReplicatedLog.ts"
 import type { LogHistory } from "../../checking/mod.ts"
 import type { Cluster } from "../../simulation/mod.ts"
-import { awaitBusy, between, type DutyCycle, oneOf, sleepAbout } from "../chance.ts"
+import { awaitBusy, between, type DutyCycle, oneOf, sleepAbout, untilDone } from "../chance.ts"
 import type { Stage } from "../Subject.ts"
 import { boundMs, electionTimeoutMs } from "./config.ts"
 
@@ -195,9 +195,7 @@ export class LogClients implements LogHistory.LogHistory {
 
   /** Proposes at a node until a command is acknowledged, and then reads there until that succeeds too. */
   insist(node: NodeId): Effect.Effect<void> {
-    const until = (ask: Effect.Effect<boolean>): Effect.Effect<void> =>
-      Effect.flatMap(ask, (isDone) => isDone ? Effect.void : Effect.delay(until(ask), 1))
-    return Effect.andThen(until(this.propose(node)), until(this.readIndex(node)))
+    return Effect.andThen(untilDone(() => this.propose(node), 1), untilDone(() => this.readIndex(node), 1))
   }
 
   /**

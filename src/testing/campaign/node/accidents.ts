@@ -173,15 +173,14 @@ const withoutNewerCalls = (replica: RunningReplica): RunningReplica => ({
   },
 })
 
+const wrapping = (wrap: (own: RunningReplica) => RunningReplica) => Layer.effect(Replica, Effect.map(Replica, wrap))
+
 /** Runs a node of the last release. */
 export const lastRelease = (stage: Stage): Installation => ({ node, references, settings }) => {
   const parts = Context.get(references, ServeParts)
   const replica: ServeParts["replica"] = ({ host: _, others: __, ...options }) =>
     Layer.provide(
-      Layer.provide(
-        Layer.effect(Replica, Effect.map(Replica, withoutNewerCalls)),
-        parts.replica({ ...options, rules }),
-      ),
+      Layer.provide(wrapping(withoutNewerCalls), parts.replica({ ...options, rules })),
       Layer.effect(ReplicatedLog, Effect.map(ReplicatedLog, (log) => releasedLog(log, node, stage))),
     )
   return {
@@ -324,10 +323,7 @@ const stranger =
   ({ node: machine, protocols, references, settings: { protocol } }) => {
     const parts = Context.get(references, ServeParts)
     const replica: ServeParts["replica"] = (options) =>
-      Layer.provide(
-        Layer.effect(Replica, Effect.map(Replica, (own) => expectingNoCalls(own, machine, stage))),
-        parts.replica(options),
-      )
+      Layer.provide(wrapping((own) => expectingNoCalls(own, machine, stage)), parts.replica(options))
     const members = membersOf([...machines.keys()], (node) => machines.get(node) ?? node)
     return {
       node,
