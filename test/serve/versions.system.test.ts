@@ -5,8 +5,9 @@ import { rowsOfProgress, rowsOfVersions } from "../../src/cli/status.ts"
 import { StateMachine } from "../../src/replicated/machine/StateMachine.ts"
 import { Replica } from "../../src/replicated/mod.ts"
 import { Machine } from "../../src/replicated/replica/core.ts"
+import { chain } from "../../src/variants/chain.ts"
 import { loggedTo } from "../support/loggedTo.ts"
-import { founder, founderOfCommands, id, machines, simulate } from "./simulated.ts"
+import { founder, founderOfCommands, id, ids, machines, simulate } from "./simulated.ts"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { Migration, ReadOnly, ReplicatedService, Table, Transaction } from "@synod/synod"
 import { PrimaryBackup } from "@synod/synod/protocols"
@@ -58,7 +59,7 @@ const Doubled = shop({ migrations: [double] })
 
 const clusterOf = Effect.fnUntraced(
   function* (first: typeof First, { found = founder, nodes = "abc", protocol = "multi-paxos" } = {}) {
-    const common = { settings: { protocol }, protocols: [PrimaryBackup.primaryBackup] }
+    const common = { settings: { protocol }, protocols: [protocol === "chain" ? chain : PrimaryBackup.primaryBackup] }
     const programs = Object.fromEntries(
       Array.from(nodes, (node) => [node, found(node, nodes, { services: [first], ...common })]),
     )
@@ -174,6 +175,20 @@ describe("Node by node,", () => {
       expect(yield* All()).toMatchObject([{ cents: 998 }, { cents: 998 }, { cents: 499 }])
     })
   }
+})
+
+test("a leader that is too old shares its log before it hands over, so that its successor can win", function* () {
+  const { deploy, Place, put, restart, site, status } = yield* clusterOf(Doubled, { protocol: "chain" })
+  yield* Effect.all([Place({ name: "a" }), deploy(First, "a")])
+  // The chain becomes c, a, b.
+  yield* Effect.all([site.crash(id("b")), Effect.sleep("3 seconds"), restart("b")])
+  // An entry gets only as far as a, so a wins the next election.
+  const heal = site.hinder({ _tag: "Partition", groups: [ids("ac")] })
+  yield* Effect.all([Effect.timeoutOption(put("c", "key"), 100), site.crash(id("c")), Effect.sync(heal)])
+  const slow = { minDelayMs: 150, maxDelayMs: 150, loss: 0, duplication: 0, reordering: 0 }
+  site.hinder({ _tag: "Disturb", directions: [[id("a"), id("b")], [id("b"), id("a")]], ...slow })
+  yield* Effect.sleep("10 seconds")
+  expect((yield* status("a")).leader).toBe("b")
 })
 
 test("after a rollback past a migration, calls, reads, the status and the replica all say so", function* () {

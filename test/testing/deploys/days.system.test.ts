@@ -6,7 +6,7 @@ import { rolloutSituations } from "../../../src/testing/builtin/deploys/Rollouts
 import { machineSituations } from "../../../src/testing/builtin/deploys/subject.ts"
 import { logFaultSituations } from "../../../src/testing/campaign/claims.ts"
 import { Day, deploys, keyValue, Plan, type Subject, withNodeCount } from "../../../src/testing/campaign/mod.ts"
-import { synod, temporaryDirectory } from "../../cli/program.ts"
+import { synod } from "../../cli/program.ts"
 
 /** Simulates days of one node with mishaps, which must pass, until they have reached these situations. */
 const reach = Effect.fnUntraced(function* (subject: Subject, situations: ReadonlyArray<string>) {
@@ -36,11 +36,4 @@ it.effect("days of any other service meet the mishaps of a log too", () => reach
 it("deploys are refused where every replica runs the handlers", async () => {
   const { err } = await synod("simulate", "--service", "deploys", "--protocol", "pbft")
   expect(err).toContain("deploys cannot be simulated on pbft: there every replica runs the handlers")
-})
-
-it("a leader that is too old shares its log before it hands over, so that its successor can win", async () => {
-  const trace = `${temporaryDirectory()}/trace.json`
-  expect(await synod("simulate", "--service", "deploys-chain", "--seed", "9", "--trace", trace)).toMatchObject({
-    code: 0,
-  })
 })
