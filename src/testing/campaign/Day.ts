@@ -277,7 +277,7 @@ export const live: (
   checkOptions("Day.live", options, { record: "boolean", endsAtViolation: "any", observes: "boolean" })
   const { schedule, seed, setup, subject } = plan
   const random = Random.withSeed(Random.Random, `knobs of ${subject.name} ${seed} ${plan.small === true}`)
-  const drawn = (yield* Knobs) ?? drawKnobs(new Dice(yield* random))
+  const drawn = (yield* Knobs) ?? drawKnobs(new Dice(yield* random), subject.favouredKnobs)
   // Large data in tiny parts would miss the claimed times, through no fault of the subject.
   let run = yield* simulate(plan, options, drawn, 1)
   for (const scale of [32, Infinity]) if (run.day?.isOutgrown) run = yield* simulate(plan, options, drawn, scale)

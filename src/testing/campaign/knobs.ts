@@ -28,12 +28,13 @@ const floors: Knobs = {
 
 const maxLength = 1024
 
-/** Lowers none, some or all of the knobs. */
-export const drawKnobs = (dice: Dice): Knobs => {
+/** Lowers none, some or all of the knobs. It lowers the `favoured` ones on most days. */
+export const drawKnobs = (dice: Dice, favoured: ReadonlyArray<string> = []): Knobs => {
   const share = dice.oneOf(0, 0.2, 0.5, 1)
   const draw = (name: keyof Knobs) =>
     isLength(name) ? dice.spread(floors[name] ?? 4, maxLength) : dice.oneOf(1, 1, 2, 3, 7)
-  return Object.fromEntries(names.filter(() => dice.isDrawn(share)).map((name) => [name, draw(name)]))
+  const isLowered = (name: string) => dice.isDrawn(favoured.includes(name) ? 4 / 5 : share)
+  return Object.fromEntries(names.filter(isLowered).map((name) => [name, draw(name)]))
 }
 
 /** Whether the running day has lowered any. */

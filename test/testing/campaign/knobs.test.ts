@@ -35,6 +35,12 @@ it("every knob is lowered on some days, none is ever raised, and some days keep 
   }
 })
 
+it("a favoured knob is lowered on most days, but not on all", () => {
+  const dice = newDice()
+  const days = Array.from({ length: 300 }, () => drawKnobs(dice, ["splitPageRows"]))
+  expect(days.filter((day) => "splitPageRows" in day).length).toSatisfy((count) => count > 200 && count < 300)
+})
+
 it("padded texts fall on both sides of a lowered length, and stay well-formed", () => {
   const dice = newDice()
   const texts = withKnobs({ longTextLength: 10 }, () => Array.from({ length: 200 }, () => straddling("a", dice)))

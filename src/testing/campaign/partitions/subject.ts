@@ -16,6 +16,7 @@ import { builtIn } from "../../../serve/protocols.ts"
 import { builtIn as builtInServices } from "../../../serve/services.ts"
 import * as Site from "../../cluster/Site.ts"
 import { Dice } from "../../faults/Dice.ts"
+import type { Knobs } from "../../simulation/Knobs.ts"
 import { bySize, calm, drawDutyCycle, oneOf, pick } from "../chance.ts"
 import { ignoringUndeclared } from "../claims.ts"
 import { drawResignEveryMs, startHandovers } from "../log/cluster.ts"
@@ -215,6 +216,7 @@ export const onPartitions = (subjects: ReadonlyArray<Subject>): Subject => {
     takesProtocol: true,
     drawsProtocols: true,
     needsWriteSets: true,
+    favouredKnobs: ["splitPageRows"] satisfies Array<keyof Knobs>,
     ...actors[0] && { tested: actors[0] },
     draw: Effect.gen(function* (): Effect.fn.Return<Setup> {
       const protocol = (yield* ChosenProtocol) ?? (yield* pick(builtIn))
