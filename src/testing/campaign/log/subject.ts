@@ -16,7 +16,7 @@ import { LogHistory } from "../../checking/mod.ts"
 import * as Scenarios from "../../faults/Scenarios.ts"
 import { Events } from "../../simulation/Events.ts"
 import type { Cluster, Nemesis } from "../../simulation/mod.ts"
-import { oneOf } from "../chance.ts"
+import { oneOf, pick } from "../chance.ts"
 import { ignoringUndeclared, logSituations, reachable } from "../claims.ts"
 import { drawNodeCountWithin, neededOf, spareOf } from "../sizes.ts"
 import type { SetupWith, Stage, Subject, Tampering } from "../Subject.ts"
@@ -184,12 +184,12 @@ const drawConfig = Effect.fnUntraced(function* (protocol: LogProtocol) {
   return {
     ...drawn,
     ...clientConfig,
-    pace: isOneByOne ? { ...drawn.pace, maxTransfer: 1 } : drawn.pace,
     founds: canWaitForOthers && (yield* Random.nextBoolean) && (yield* canWaitForVote(protocol, drawn)),
     // Most mistakes in a recovery show only if a disk is lost while other nodes fail too.
     canLoseDisks: drawn.canLoseDisks ||
       (canWaitForOthers && !hasFixedMembers(protocol) && (yield* Random.nextBoolean)),
     maxDown: yield* oneOf(drawn.maxDown, drawn.nodes),
+    pace: { ...drawn.pace, ...isOneByOne && (yield* pick([{ maxTransfer: 1 }, { maxMessageLength: 64 }])) },
   }
 })
 
