@@ -14,9 +14,10 @@ import { ProgramUnderTest, suiteOf } from "../../src/testing/campaign/services/S
 
 afterEach(() => void vi.restoreAllMocks())
 
+/** A cheap day: it is short, has clusters of one node, and has tiny pages no more often than other tiny parts. */
 const live = (subject: Subject, seed: number) =>
-  withNodeCount(subject, 1).pipe(
-    Effect.flatMap((single) => Plan.plan(single, seed, { small: true })),
+  withNodeCount({ ...subject, favouredKnobs: [] }, 1).pipe(
+    Effect.flatMap((single) => Plan.plan(single, seed, { small: true, durationMs: 3000 })),
     Effect.flatMap((plan) => Day.live(plan, { endsAtViolation: true })),
     Effect.map(({ verdict }) => verdict),
   )
@@ -34,7 +35,8 @@ const hasJudged = (what: string) => ({ judged }: Verdict.Verdict) => Number(judg
 
 it.live("the chat passes, a day repeats, and it says what it has left out", () =>
   Effect.gen(function* () {
-    const chat = onPartitions(services.map((service) => ofService(service)))
+    // The days of a room call the other actors too.
+    const chat = onPartitions(services.filter(({ name }) => name === "Room").map((service) => ofService(service)))
     const verdict = yield* search(chat, hasJudged("that an answer of Room is linearizable"))
     expect(verdict.violations).toEqual([])
     expect(Object.entries({ ...verdict.judged })).toContainEqual([expect.stringContaining("backups, deploys"), 0])

@@ -119,9 +119,9 @@ export class Canaries {
     // Messages queue up only if several go to one receiver.
     const to = way === "timer" ? key : dice.oneOf(dice.oneOf(...this.all).key, ...orders.slice(-1).map(({ to }) => to))
     const order = { text: `${way} ${orders.length} of ${key}`, way, to, afterMs: dice.spread(1, 3000) }
-    const alike = orders.filter((earlier) => earlier.way === way)
+    const repeated = dice.oneOf(order, ...orders.filter((earlier) => earlier.way === way).slice(-3))
     orders.push(order)
-    if (way === "call with a key") return yield* canary(key).AddOnce(dice.oneOf(order, ...alike.slice(-3)))
+    if (way === "call with a key") return yield* Effect.forEach([order, repeated], (one) => canary(key).AddOnce(one))
     const add = canary(key).Add(order)
     const echo = Effect.delay(canary(to).Add(echoOf(order)), order.afterMs / 3)
     const number = yield* way === "transaction" ? Transaction.run(Effect.tap(add, echo), { retryFor: 2000 }) : add
