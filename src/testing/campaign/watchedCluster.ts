@@ -4,6 +4,7 @@
  * @module
  */
 import { Effect, Layer, Random, SchemaAST, type Scope } from "effect"
+import { violated } from "../../internal/invariant.ts"
 import * as Address from "../../model/Address.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import { Recorder, type TraceEvent } from "../../model/Trace.ts"
@@ -100,11 +101,8 @@ export const watchedCluster = <R, E>(
 
 /** Several clusters as one target of faults. Each keeps its own network, and a fault of the network strikes all. */
 export const combineTargets = <E>(targets: ReadonlyArray<Target<E>>): Target<E> => {
-  const of = (node: NodeId): Target<E> => {
-    const target = targets.find(({ nodes }) => nodes.includes(node))
-    if (target === undefined) throw new Error(`no cluster has a node "${node}"`)
-    return target
-  }
+  const of = (node: NodeId): Target<E> =>
+    targets.find(({ nodes }) => nodes.includes(node)) ?? violated(`no cluster has a node "${node}"`)
   return {
     nodes: targets.flatMap(({ nodes }) => nodes),
     up: Effect.map(Effect.forEach(targets, ({ up }) => up), (all) => all.flat()),

@@ -119,13 +119,9 @@ export class RegisterClients implements Clients {
     return this.#operations.told()
   }
 
-  #value(client: string): string {
-    return `${client}-${this.#values++}`
-  }
-
   #input(_tag: Input["_tag"], client: string, name: string): Input {
     if (_tag === "Get") return { _tag, name }
-    const value = this.#value(client)
+    const value = `${client}-${this.#values++}`
     return _tag === "Put" ? { _tag, name, value } : { _tag, name, value, expected: this.#latest.get(name) ?? null }
   }
 
