@@ -24,6 +24,8 @@ const floors: Knobs = {
   checkpointPartLength: 32,
   splitPageLength: 128,
   maxLetterLength: 64,
+  // A reader looks a quarter of this ahead, and must see both brackets of an empty list.
+  windowLength: 8,
 }
 
 const maxLength = 1024

@@ -2,6 +2,7 @@ import { expect, it } from "@effect/vitest"
 import { Effect, Option, Random, Struct } from "effect"
 import { KeyValue } from "@synod/synod"
 import { knobs } from "../../../src/internal/knobs.ts"
+import { read } from "../../../src/replicated/machine/snapshot/json.ts"
 import { drawKnobs, straddling } from "../../../src/testing/campaign/knobs.ts"
 import { Day, ofService, Plan, withNodeCount } from "../../../src/testing/campaign/mod.ts"
 import { Dice } from "../../../src/testing/faults/Dice.ts"
@@ -39,6 +40,13 @@ it("a favoured knob is lowered on most days, but not on all", () => {
   const dice = newDice()
   const days = Array.from({ length: 300 }, () => drawKnobs(dice, ["splitPageRows"]))
   expect(days.filter((day) => "splitPageRows" in day).length).toSatisfy((count) => count > 200 && count < 300)
+})
+
+it("the smallest window that a day draws can still read an empty list that lies in two parts", () => {
+  const dice = newDice()
+  const window = Math.min(...Array.from({ length: 1000 }, () => drawKnobs(dice).windowLength ?? Infinity))
+  const value = Object.fromEntries(Array.from({ length: 20 }, (_, length) => ["x".repeat(length), []]))
+  expect(() => [...read(JSON.stringify(value), window)]).not.toThrow()
 })
 
 it("padded texts fall on both sides of a lowered length, and stay well-formed", () => {
