@@ -8,7 +8,7 @@ import { checkOptions } from "../../internal/options.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { AtomicCommit, type Outcome, Resource, type Work } from "../../protocols/AtomicCommit.ts"
 import type { Cluster } from "../simulation/mod.ts"
-import { between, calm, oneOf, sleepAbout } from "./chance.ts"
+import { between, calm, oneOf, sleepAbout, together } from "./chance.ts"
 import type { CommitProtocol } from "./commitProtocols.ts"
 import type { Situations } from "./Situations.ts"
 import { drawNodeCount } from "./sizes.ts"
@@ -165,9 +165,7 @@ class Clients {
   /** Repeats every call of the day until it has an outcome, and waits until all resources are free. */
   get settle(): Effect.Effect<void> {
     return Effect.gen({ self: this }, function* () {
-      yield* Effect.forEach(this.#calls, (call) => Effect.orDie(Effect.retry(this.#call(call), soon)), {
-        concurrency: "unbounded",
-      })
+      yield* Effect.forEach(this.#calls, (call) => Effect.orDie(Effect.retry(this.#call(call), soon)), together)
       for (const node of this.#cluster.nodes) yield* this.#released(node)
     })
   }

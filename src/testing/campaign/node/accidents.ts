@@ -4,6 +4,7 @@
  * @module
  */
 import { Array, Context, Deferred, Effect, Layer, Predicate, Random, Schedule, type Schema } from "effect"
+import { violated } from "../../../internal/invariant.ts"
 import type { Introduction } from "../../../model/Membership.ts"
 import type { NodeId } from "../../../model/NodeId.ts"
 import type { Change, Progress } from "../../../model/Reconfiguration.ts"
@@ -29,10 +30,7 @@ import { add, join, type Operator, replace } from "./Operator.ts"
 // ---------------------------------------------------------------------------------------------------------------------
 // Commands that the operator interrupts, or interrupts and then corrects.
 
-const spareOf = ({ spare }: Operator): NodeId => {
-  if (spare === undefined) throw new Error("the day has no spare machine for its commands")
-  return spare
-}
+const spareOf = ({ spare }: Operator): NodeId => spare ?? violated("the day has no spare machine for its commands")
 
 /** Whether a command has done all that it can before the new node runs. */
 const waitsFor = (node: NodeId) => ({ note }: Progress): boolean => note.startsWith(`waiting for ${node} to start`)
