@@ -20,6 +20,7 @@ import * as Node from "../../src/testing/campaign/node/trial.ts"
 import { defectInWords } from "../../src/testing/campaign/services/audit/Journal.ts"
 import { loadOn, setupOf, UnderlyingProtocol } from "../../src/testing/campaign/services/subject.ts"
 import { ProgramUnderTest } from "../../src/testing/campaign/services/Suite.ts"
+import { isPlanted } from "../../src/testing/simulation/FaultyRows.ts"
 import { expectedDefects, makeWorkload } from "./days/clients.ts"
 import { type Place, servicesOf, type Step, withoutWork, Work } from "./days/program.ts"
 
@@ -28,7 +29,8 @@ const reporting = ({ violated }: Stage): typeof StateMachine =>
   class extends StateMachine {
     constructor(...[services, , ...rest]: ConstructorParameters<typeof StateMachine>) {
       super(services, (where, defect) => {
-        if (!expectedDefects.test(messageOf(defect))) violated(defectInWords(where, defect), "defect")
+        if (isPlanted(defect) || expectedDefects.test(messageOf(defect))) return
+        violated(defectInWords(where, defect), "defect")
       }, ...rest)
     }
   }

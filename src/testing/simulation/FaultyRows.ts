@@ -4,6 +4,7 @@
  * @module
  */
 import { Effect } from "effect"
+import { messageOf } from "../../internal/messageOf.ts"
 import { type Database, MemoryEngine, type Staging } from "../../storage/rows/Engine.ts"
 
 /** Decides whether an access fails: a use of an open database, or taking the files of another disk. */
@@ -11,6 +12,8 @@ export type RowFaults = (access: "use" | "stage") => boolean
 
 /** The message of such a failure. */
 export const plantedFailure = "a planted failure of the store of rows"
+
+export const isPlanted = (defect: unknown): boolean => messageOf(defect).includes(plantedFailure)
 
 /** An engine in memory that may fail. */
 export class FaultyRows extends MemoryEngine {

@@ -1,11 +1,15 @@
 import { expect, it } from "@effect/vitest"
 import { Effect } from "effect"
+import { multiPaxos } from "../../../src/protocols/multipaxos/layer.ts"
 import { StateMachine } from "../../../src/replicated/machine/StateMachine.ts"
 import { depotSituations } from "../../../src/testing/builtin/deploys/DepotClients.ts"
 import { rolloutSituations } from "../../../src/testing/builtin/deploys/Rollouts.ts"
-import { machineSituations } from "../../../src/testing/builtin/deploys/subject.ts"
+import { machineSituations, setupOfDeploys } from "../../../src/testing/builtin/deploys/subject.ts"
 import { logFaultSituations } from "../../../src/testing/campaign/claims.ts"
 import { Day, deploys, keyValue, Plan, type Subject, withNodeCount } from "../../../src/testing/campaign/mod.ts"
+import { Knobs } from "../../../src/testing/simulation/Knobs.ts"
+import { quiet } from "../../catalogue/witnesses/deployed.ts"
+import { neverMs, scripted, testify } from "../../catalogue/witnesses/Witness.ts"
 import { synod } from "../../cli/program.ts"
 
 /** Simulates days of one node with mishaps, which must pass, until they have reached these situations. */
@@ -36,4 +40,21 @@ it.effect("days of any other service meet the mishaps of a log too", () => reach
 it("deploys are refused where every replica runs the handlers", async () => {
   const { err } = await synod("simulate", "--service", "deploys", "--protocol", "pbft")
   expect(err).toContain("deploys cannot be simulated on pbft: there every replica runs the handlers")
+})
+
+it.effect("a day blames no handler for a failure that it has planted in the store of rows", () => {
+  const onFailingStore = {
+    ...quiet(1),
+    clients: 3,
+    thinkMs: 200,
+    heapLength: 20,
+    compactAfterLength: 1_000_000,
+    rowFailures: 0.02,
+  }
+  const depot = { stock: { count: 12, padding: 0 }, deployEveryMs: neverMs, maxLength: null, slowBatches: 0 }
+  const day = () => scripted(setupOfDeploys({ ...onFailingStore, ...depot }, multiPaxos, {}), () => Effect.sleep(6000))
+  return Effect.map(
+    Effect.provideService(testify(deploys(), day), Knobs, { maxCachedLength: 4, maxScanRows: 1 }),
+    ({ violations }) => expect(violations).toEqual([]),
+  )
 })

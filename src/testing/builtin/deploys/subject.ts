@@ -25,6 +25,7 @@ import { defectInWords } from "../../campaign/services/audit/Journal.ts"
 import { loadOn, setupOf, UnderlyingProtocol } from "../../campaign/services/subject.ts"
 import { Clients } from "../../campaign/services/Workload.ts"
 import type { SetupWith, Stage, Subject, Trial } from "../../campaign/Subject.ts"
+import { isPlanted } from "../../simulation/FaultyRows.ts"
 import { drawDayOfRows } from "../workloads/rows.ts"
 import { withSmallDays } from "../workloads/shape.ts"
 import { depot } from "./Depot.ts"
@@ -108,7 +109,7 @@ const counting = (
   }
   return class extends Base {
     constructor(...[services, , ...rest]: ConstructorParameters<typeof Base>) {
-      super(services, (where, defect) => violated(defectInWords(where, defect), "defect"), ...rest)
+      super(services, (where, defect) => isPlanted(defect) || violated(defectInWords(where, defect), "defect"), ...rest)
     }
 
     override link(part: Part): Link {

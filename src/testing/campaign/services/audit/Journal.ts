@@ -11,7 +11,7 @@ import type { Compiled } from "../../../../replicated/machine/Procedure.ts"
 import { StateMachine } from "../../../../replicated/machine/StateMachine.ts"
 import type { Exit } from "../../../../replicated/wire/messages.ts"
 import { type Evaluated, observed } from "../../../cluster/observed.ts"
-import { plantedFailure } from "../../../simulation/FaultyRows.ts"
+import { isPlanted, plantedFailure } from "../../../simulation/FaultyRows.ts"
 import { RealWorld } from "../../../simulation/SimulationError.ts"
 import type { Stage } from "../../Subject.ts"
 import { harm } from "./Failure.ts"
@@ -93,7 +93,7 @@ export class Journal {
 
   /** Fails the day, once for each place. */
   defect(where: string, defect: unknown): void {
-    if (this.#faulty.has(where) || messageOf(defect).includes(plantedFailure)) return
+    if (this.#faulty.has(where) || isPlanted(defect)) return
     if (this.#pending !== undefined) return void this.#pending.push([where, defect])
     this.#faulty.add(where)
     if (!this.#explain(where)) this.#stage.violated(defectInWords(where, defect), "defect")
