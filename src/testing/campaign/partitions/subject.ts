@@ -45,7 +45,7 @@ const drawConfig = (protocol: LogProtocol) =>
     frailty: oneOf(0, 0.05, 0.2),
     rushes: oneOf(0.3, 1, 1),
     clients: oneOf(2, 3, 5),
-    /** That of clients while faults strike. */
+    /** The timeout of calls while faults strike. */
     timeoutMs: oneOf(100, 400, timeoutMs),
     thinkMs: bySize(oneOf(2000, 6000), oneOf(150, 600)),
     rhythm: drawDutyCycle,
