@@ -50,7 +50,11 @@ describe("A day reports", () => {
     }))
 })
 
-it.effect("a day takes two of five founders away only after their first election, which needs four", () => {
-  const day = onLog(raftLog, { settings: { nodes: 5, founds: true, minority: "is down" }, steps: () => Effect.void })
-  return Effect.map(testify(raft(), day), ({ violations }) => expect(violations).toEqual([]))
-})
+it.effect.each([false, true])(
+  "a day leaves four of five founders for their first election (struck: %s)",
+  (strikesElection) => {
+    const settings = { nodes: 5, founds: true, minority: "is down", strikesElection } as const
+    const day = onLog(raftLog, { settings, steps: () => Effect.void })
+    return Effect.map(testify(raft(), day), ({ violations }) => expect(violations).toEqual([]))
+  },
+)

@@ -66,6 +66,8 @@ export interface DayConfig extends LogConfig, Snapshots {
   readonly resignEveryMs: number
   /** Whether the nodes found their cluster together. */
   readonly founds: boolean
+  /** Whether faults may always strike the first election of founders. At most one of them then stays away. */
+  readonly strikesElection?: boolean
 }
 
 const amongLiars: Judged = {
@@ -109,8 +111,9 @@ export interface LogParts {
 export const setupOf = (protocol: LogProtocol, config: DayConfig, tampering?: Tampering): SetupWith<LogParts> => {
   const { founds, maxDown, maxDrift, minority, nodes } = config
   const canLoseDisks = config.canLoseDisks && protocol.disksThatMayBeLost(nodes) > 0
+  const away = Math.min(spareOf(protocol, config), founds && config.strikesElection ? 1 : nodes)
   // One of two members may lose its disk, but the other cannot go on without it.
-  const [spare, away] = [canLose(protocol, config), spareOf(protocol, config)]
+  const spare = Math.min(canLose(protocol, config), away)
   const usual = { canLose: canLoseDisks ? 1 : spare, canLoseForEver: spare > 0, canLoseDisks }
   // Founders need each other. So faults may strike before they have their votes only if every node comes back whole.
   const strikesFounders = founds && minority === "recovers too" && !canLoseDisks
@@ -190,6 +193,7 @@ const drawConfig = Effect.fnUntraced(function* (protocol: LogProtocol) {
       (canWaitForOthers && !hasFixedMembers(protocol) && (yield* Random.nextBoolean)),
     maxDown: yield* oneOf(drawn.maxDown, drawn.nodes),
     pace: { ...drawn.pace, ...isOneByOne && (yield* pick([{ maxTransfer: 1 }, { maxMessageLength: 64 }])) },
+    strikesElection: yield* oneOf(true, true, false),
   }
 })
 
