@@ -16,6 +16,7 @@ import { ProcessGroups } from "../../services/groups/service.ts"
 import { between, oneOf, pick, together } from "../campaign/chance.ts"
 import { ofService } from "../campaign/services/subject.ts"
 import type { Stage, Subject } from "../campaign/Subject.ts"
+import { valueIn } from "../campaign/watchedCluster.ts"
 import { LockHistory } from "../checking/mod.ts"
 import type { Dice } from "../faults/Dice.ts"
 import { drawKeptChanges, drawShaped, type Shape, someOf, withDice, withSmallDays } from "./workloads/shape.ts"
@@ -65,8 +66,7 @@ class Agreement {
   }
 
   note(subject: string, by: string, said: string): void {
-    const first = this.first.get(subject) ?? { by, said }
-    this.first.set(subject, first)
+    const first = valueIn(this.first, subject, () => ({ by, said }))
     if (first.said === said) return
     this.conflicts.push(`${this.check}: ${subject} is ${first.said} for ${first.by}, but ${said} for ${by}`)
   }
@@ -157,12 +157,10 @@ const wrongStates = (histories: ReadonlyArray<ProcessHistory>): ReadonlyArray<st
 const cycles = (histories: ReadonlyArray<ProcessHistory>): ReadonlyArray<string> => {
   const earlier = new Map<string, Set<string>>()
   const later = new Map<string, Set<string>>()
-  const link = (links: typeof later, from: string, to: string) =>
-    links.set(from, (links.get(from) ?? new Set()).add(to))
   for (const { events } of histories) {
     for (const [before, next] of pairsOf(events.map(keyOf))) {
-      link(later, before, next)
-      link(earlier, next, before)
+      valueIn(later, before, () => new Set<string>()).add(next)
+      valueIn(earlier, next, () => new Set<string>()).add(before)
     }
   }
   // Kahn's algorithm. Each event that it leaves has an earlier one that it leaves too.

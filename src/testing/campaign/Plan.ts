@@ -47,8 +47,6 @@ export interface Options {
 
 const forms: Forms<Options> = { durationMs: "number", schedule: "object", small: "boolean", variation: "object" }
 
-const seeded = (seed: string): Effect.Effect<Random.Random> => Random.withSeed(Effect.service(Random.Random), seed)
-
 /** Plans a day. The setup does not depend on the schedule, so a day can be repeated with a smaller one. */
 export const plan: (subject: Subject, seed: number, options?: Options) => Effect.Effect<Plan> = Effect.fnUntraced(
   function* (subject, seed, chosen = {}) {
@@ -72,11 +70,11 @@ export const plan: (subject: Subject, seed: number, options?: Options) => Effect
         (small ? Rounds : Aim).schedule(random, options)
       return withSkew(new Dice(random), faults, setup.nodes, skewMs)
     }
-    const schedule = given ?? draw(yield* seeded(`schedule of ${name}`))
+    const schedule = given ?? draw(yield* Random.withSeed(Random.Random, `schedule of ${name}`))
     const day = { subject, seed, ...small && { small }, setup, durationMs, schedule }
     if (variation === undefined) return day
     const { fromMs, number } = variation
-    const random = yield* seeded(`variation ${number} of ${name}`)
+    const random = yield* Random.withSeed(Random.Random, `variation ${number} of ${name}`)
     const longer = { ...options, durationMs: Math.min(longMs, fromMs + variedMs) }
     const varied = Rounds.vary(random, schedule, fromMs, longer)
     return { ...day, schedule: withSkew(new Dice(random), varied, setup.nodes, skewMs, fromMs) }
