@@ -122,7 +122,7 @@ const garbling = (procedure: string, from: RegExp, to: string) => () =>
 
 const breakages: ReadonlyArray<readonly [what: string, finding: RegExp, plant: () => void]> = [
   ["a row that a split has changed", /has SynodCanary.* as /, garbling("Receive", / of k/, " of K")],
-  ["two owners", /bucket 0 has 2 owners/, garbling("Join", /"from":\d+/, '"from":0')],
+  ["two owners", /bucket 0 has 2 owners/, garbling("Join", /"from":\d+/g, '"from":0')],
   ["a message that nobody sent", /handled .* was next/, garbling("~letters.Accept", /echo/, "ECHO")],
   ["forgotten keys", /took effect twice/, () => vi.spyOn(IdempotencyCache.prototype, "keep").mockReturnValue()],
 ]
