@@ -91,7 +91,11 @@ it.live("actors with a migration pass, on one cluster and on several", () =>
       migrations: [Migration.rows("cents", { table: "state.actors", from: state, to: state, convert })],
       handlers: { Pay: ({ to }) => Purse.send(to).Take(), Take: (_, self) => self.set({ coins: 1 }) },
     }))
-    for (const subject of [migrated, onPartitions([migrated])]) expect((yield* live(subject, 1)).violations).toEqual([])
+    for (const subject of [migrated, onPartitions([migrated])]) {
+      const { judged, violations } = yield* live(subject, 1)
+      expect(violations).toEqual([])
+      expect(Object.entries({ ...judged })).toContainEqual([expect.stringContaining("the migrations of Purse"), 0])
+    }
   }))
 
 it.live("a day says why it leaves out actors that could not split", () => {

@@ -6,7 +6,7 @@
 import { Cause, Exit, Predicate, Result, Struct } from "effect"
 import { counted, sizeOf } from "../../../internal/counted.ts"
 import { messageOf } from "../../../internal/messageOf.ts"
-import type { Range } from "../../../model/Partition.ts"
+import { contains, type Range } from "../../../model/Partition.ts"
 import type { RowStores } from "../../../model/RowStore.ts"
 import { partAt } from "../../../model/storable/Storable.ts"
 import * as Partitions from "../../wire/partitions.ts"
@@ -16,7 +16,7 @@ import { toBatch } from "../commands/packing.ts"
 import { snapshotFirst } from "../commands/results.ts"
 import { misplacementOf } from "../partitions/Ownership.ts"
 import type { Compiled } from "../Procedure.ts"
-import { importing } from "../rows/StoredTables.ts"
+import { importing, tablesIn } from "../rows/StoredTables.ts"
 import * as Image from "../snapshot/Image.ts"
 import { costOfRow, type Work } from "../snapshot/Work.ts"
 import { StateMachine } from "../StateMachine.ts"
@@ -163,9 +163,26 @@ const ofService = (state: StoredState, { preflight }: Compiled): ReadonlyArray<O
     .map((text) => ({ kind: "refused", fails: true, text }))
 }
 
-const ofPlacement = ({ ownership }: StateMachine, service: Compiled): ReadonlyArray<Finding> => {
-  const text = ownership?.own && misplacementOf(service, ownership.state.samples)
-  return text === undefined ? [] : [{ service: service.name, kind: "unserved", fails: true, text }]
+/** Whether this version would look for any row of a service in another partition. A node checks only some samples. */
+function* ofPlacement({ ownership, records }: StateMachine, service: Compiled): Work<ReadonlyArray<Finding>> {
+  const [own, { name, placement }] = [ownership?.own, service]
+  if (ownership === undefined || own === undefined) return []
+  const found = (text: string): ReadonlyArray<Finding> => [{ service: name, kind: "unserved", fails: true, text }]
+  const misplacement = misplacementOf(service, ownership.state.samples)
+  if (misplacement !== undefined) return found(misplacement)
+  if (placement === undefined) return []
+  if (own.isSweeping) return found("its partitionKey cannot be checked during a split: try again when that has ended")
+  for (const { path, rows } of tablesIn(records).filter(({ service }) => service === name)) {
+    for (const [key, row] of rows.entries()) {
+      yield costOfRow
+      if (contains(own, placement.bucketOfRow(path, key, row.stored))) continue
+      return found(
+        `this version would look for the row ${JSON.stringify(key)} of ${path.join(".")} in another partition: ` +
+          "go back to the earlier partitionKey",
+      )
+    }
+  }
+  return []
 }
 
 /** Holds a program against a snapshot, if there is one, and the commands after it. `room` is what the nodes have. */
@@ -210,7 +227,7 @@ export function* preflight(
     const own = report.obstacle === undefined ? ofService(storedStateOf(instance), instance.service) : []
     findings.push(...[...ofReport(report), ...own, ...ofMemory(needs)].map((finding) => ({ service, ...finding })))
   }
-  for (const { service } of machine.services.values()) findings.push(...ofPlacement(machine, service))
+  for (const { service } of machine.services.values()) findings.push(...yield* ofPlacement(machine, service))
   findings.push(...ofDisk(grown, rewritten, resources.allowance.room.diskBytes))
   const own = machine.ownership?.own
   return { services, findings, ...own && { partition: Struct.pick(own, ["number", "from", "to"]) } }

@@ -141,6 +141,8 @@ export const suiteOf = (
     shortRuns: isSmallDay ? 60 : 10,
     omitted: [
       ...partsOf(application).map((part) => obstacle === undefined ? callFrom(part) : `${part}, because ${obstacle}`),
+      ...services.filter(({ migrations = [] }) => migrations.length > 0)
+        .map(({ name }) => `the migrations of ${name}, because a day begins without data: run preflight`),
       ...skipped.values().map((key) =>
         `the middleware "${key}": random calls bypass it, with random values for what it provides`
       ),
