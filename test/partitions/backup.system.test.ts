@@ -6,7 +6,7 @@ import { expect } from "vitest"
 import { Transaction } from "@synod/synod"
 import { each } from "../../src/replicated/client/partitions/each.ts"
 import * as Rows from "../../src/replicated/client/Rows.ts"
-import { beginSplit, reportOf } from "../../src/services/partitions/operator.ts"
+import { awaitSplit, beginSplit, reportOf } from "../../src/services/partitions/operator.ts"
 import { temporaryDirectory } from "../cli/program.ts"
 import {
   contractWith,
@@ -205,4 +205,16 @@ scenario("nodes with another token or secret get no actors", function* () {
     expect(problem).toContain(`the new nodes have another "${setting}"`)
     yield* succeed("partitions", "split", "0", "--undo", ...zero.flags)
   }
+})
+
+scenario("preflight finds an actor that a table has moved while the program ran", function* () {
+  const homes = new Map([["a", "b"]])
+  const services = [purses(contractWith((key) => homes.get(key) ?? key))]
+  const [zero, one] = [yield* start("zero", {}, services), yield* start("one", { partition: 1 }, services)]
+  yield* awaitSplit(zero.client, yield* beginSplit(zero.client, one.client))
+  yield* zero.purse(fourth).Add({ amount: 1 })
+  homes.set(fourth, first)
+  const { fiber, said } = yield* launch(services, "preflight", ...zero.flags)
+  expect(yield* Effect.andThen(Fiber.join(fiber), said)).toContain(`"${fourth}" of actors in another partition`)
+  process.exitCode = 0
 })

@@ -57,6 +57,7 @@ it("a function of another module counts, and no global is left behind", () => {
   expect(Reflect.ownKeys(globalThis)).toEqual(before)
 })
 
+const aliases = new Map()
 const Team = Schema.String.pipe(Schema.brand("Team"))
 const [url, bound] = [new URL("http://localhost"), String.bind(null)]
 
@@ -65,6 +66,7 @@ it.each([
   [() => Math.random(), 'it uses ".random"'],
   [() => Date.now(), 'it uses "Date"'],
   [(key: string) => Team.make(key), 'it uses "Team"'],
+  [(key: string) => aliases.get(key), 'it uses "aliases", which is empty'],
   [() => url.host, 'it uses "url", which is not plain data'],
   [(key: string) => bound(key), 'it uses "bound"'],
   [(key: string) => createHash("md5").update(key).digest("hex"), "it uses "],

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Effect, Predicate, Queue, Result, type Scope, Stream } from "effect"
+import { Effect, Queue, Result, type Scope, Stream } from "effect"
 import { violated } from "../../internal/invariant.ts"
 import type { Range } from "../../model/Partition.ts"
 import type { Obstacle } from "../machine/Obstacle.ts"
@@ -28,7 +28,7 @@ export class LocalPartition {
     this.onRangeChange = onRangeChange
     this.onChecked = onChecked
     machine.unchecked = starting
-    // Before any call, since a partition key may fill a cache.
+    // A table that the program fills later must still be empty when the fingerprints are taken.
     for (const { service } of machine.services.values()) misplacementOf(service, [])
     this.told = this.ownership
   }
@@ -66,7 +66,8 @@ export class LocalPartition {
 
   /** Why this program's actors cannot spread over partitions, if so. */
   get whyIndivisible(): string | undefined {
-    return this.machine.services.values().map(({ service }) => misplacementOf(service, [])).find(Predicate.isString)
+    const all = Array.from(this.machine.services.values()).flatMap(({ service }) => misplacementOf(service, []) ?? [])
+    return all.length === 0 ? undefined : all.join("; and ")
   }
 
   /** Where this program puts some keys of each type of actor. */

@@ -163,7 +163,7 @@ const ofService = (state: StoredState, { preflight }: Compiled): ReadonlyArray<O
     .map((text) => ({ kind: "refused", fails: true, text }))
 }
 
-/** Whether this version would look for any row of a service in another partition. A node checks only some samples. */
+/** Whether this version would look for any row of a service in another partition. A node compares only fingerprints and samples. */
 function* ofPlacement({ ownership, records }: StateMachine, service: Compiled): Work<ReadonlyArray<Finding>> {
   const [own, { name, placement }] = [ownership?.own, service]
   if (ownership === undefined || own === undefined) return []

@@ -46,9 +46,8 @@ export const misplacementOf = (
     sampled.keys.every(([key, bucket]) => placement?.bucketOfKey(key) === bucket)
   if (isSame) return undefined
   return `this version gives "${name}" another partitionKey, or changes a function or constant that it uses. That cannot ` +
-    `change after a split. The data is kept: go back to the earlier code, whose partitionKey was ${
-      sampled.source ?? "left out"
-    }`
+    `change after a split. The data is kept: go back to the earlier helpers, tables and compiler, ` +
+    `and to the partitionKey that was ${sampled.source ?? "left out"}`
 }
 
 /** What a partition owns, in one state of its log. */

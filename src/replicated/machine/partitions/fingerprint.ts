@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { Result } from "effect"
+import { Iterable, Record, Result } from "effect"
 import { memoize } from "effect/Function"
 import { closureOf, isName } from "../../../internal/closure.ts"
 import { Sha256 } from "../../../internal/hashes.ts"
@@ -64,6 +64,12 @@ const usedOf = (value: unknown, variable: number, outline: ReadonlyArray<string 
   return isByName && next.length > 0 ? next.map((one) => value[one.slice(1)]) : value
 }
 
+const isCollection = (value: unknown): value is Iterable<unknown> =>
+  Array.isArray(value) || value instanceof Map || value instanceof Set
+
+const isUnfilled = (value: unknown): boolean =>
+  isPlain(value) ? Record.isEmptyRecord(value) : isCollection(value) && Iterable.isEmpty(value)
+
 const describeFunction = (fn: object, name: string, seen: Array<unknown>): unknown => {
   if (seen.includes(fn)) return seen.indexOf(fn)
   if (seen.push(fn) > maxFunctions) throw new Error(`it uses more than ${maxFunctions} functions`)
@@ -79,7 +85,14 @@ const describeFunction = (fn: object, name: string, seen: Array<unknown>): unkno
   const unstable = globals.find((global) => !standard.test(global))
   if (unstable !== undefined) throw new Error(`it uses "${unstable}"`)
   const used = [...values].sort(([a], [b]) => names.indexOf(a) - names.indexOf(b))
-  return [outline, used.map(([name, value]) => describe(usedOf(value, names.indexOf(name), outline), name, seen))]
+  const [unfilled] = used.find(([, value]) => isUnfilled(value)) ?? []
+  if (unfilled !== undefined) throw new Error(`it uses "${unfilled}", which is empty at the start, and so no constant`)
+  return [
+    outline,
+    used.map(([own, value]) =>
+      describe(usedOf(value, names.indexOf(own), outline), fn === seen[0] ? own : `${name} > ${own}`, seen)
+    ),
+  ]
 }
 
 /** A value as JSON. Throws if it could change without showing there. */
@@ -87,10 +100,10 @@ const describe = (value: unknown, name: string, seen: Array<unknown>): unknown =
   if (typeof value === "function") return describeFunction(value, name, seen)
   if (typeof value !== "object" || value === null || value instanceof RegExp) return `${typeof value} ${String(value)}`
   if (isPlain(value)) return describe(Object.entries(value), name, seen)
-  if (!Array.isArray(value) && !(value instanceof Map) && !(value instanceof Set)) {
+  if (!isCollection(value)) {
     throw new Error(`it uses "${name}", which is not plain data`)
   }
-  return Array.from<unknown, unknown>(value, (item) => describe(item, name, seen))
+  return Array.from(value, (item) => describe(item, name, seen))
 }
 
 /** The fingerprint of a function as it was when this was first asked, or why it has none. */
