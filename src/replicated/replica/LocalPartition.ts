@@ -40,8 +40,7 @@ export class LocalPartition {
   /** The ownership, now and after each change. A slow reader gets only the latest. */
   readonly changes: Stream.Stream<Ownership> = Stream.callback((queue) => {
     const listener = (ownership: Ownership) => void Queue.offerUnsafe(queue, ownership)
-    listener(this.ownership)
-    return whileIn(this.listeners, listener)
+    return Effect.map(whileIn(this.listeners, listener), () => listener(this.ownership))
   }, { bufferSize: 1, strategy: "sliding" })
 
   /** Waits while the cluster is spare. */
