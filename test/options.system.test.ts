@@ -6,7 +6,15 @@ import { ownTable, share } from "../src/actors/tables.ts"
 import { ActorKeys } from "../src/model/ActorKey.ts"
 import { Actor, Job, KeyValue, ProcessGroup, Table, Transaction } from "../src/mod.ts"
 import { NodeId } from "../src/model/NodeId.ts"
-import { ConsensusProtocol, GenericProtocol, LogProtocol, Pbft, Raft, RegisterProtocol } from "../src/protocols/mod.ts"
+import {
+  ConsensusProtocol,
+  GenericProtocol,
+  LogProtocol,
+  Paxos,
+  Pbft,
+  Raft,
+  RegisterProtocol,
+} from "../src/protocols/mod.ts"
 import { Network, Node, Storage } from "../src/serve/mod.ts"
 import { TestCluster } from "../src/testing/mod.ts"
 import { Lines, Room } from "./actors/fixture.ts"
@@ -17,6 +25,7 @@ const member = { id, members: [id] }
 const table = Table.empty(Table.schema(Schema.String, { key: (row) => row }))
 const group = ProcessGroup.make("group", {})
 const register = RegisterProtocol.make({ name: "register", makeRoles: () => [] })
+const paxos = Paxos.variant({ name: "mine" })
 const generic = GenericProtocol.make({ name: "generic", makeRoles: () => [] })
 const shared = share(new ActorKeys("Room"), Lines, "lines")
 const own = ownTable(shared, { actor: null, parts: [""], read: () => Table.empty(shared.table), write: () => {} })
@@ -53,6 +62,8 @@ const calls: Record<string, (options: never) => unknown> = {
   "MultiPaxos.LogProtocol.check": Raft.raft.check,
   "MultiPaxos.LogProtocol.make": Raft.raft.make,
   "MultiPaxos.LogProtocol.layer": Pbft.pbft.layer,
+  "Paxos.variant().make": paxos.make,
+  "Paxos.variant().layer": paxos.layer,
   "GenericProtocol.GenericProtocol.make": generic.make,
   "GenericProtocol.GenericProtocol.layer": generic.layer,
   "RegisterProtocol.RegisterProtocol.make": register.make,
