@@ -10,6 +10,7 @@ interface Modules {
   readonly "node:buffer": typeof import("node:buffer")
   readonly "node:crypto": typeof import("node:crypto")
   readonly "node:http": typeof import("node:http")
+  readonly "node:inspector": typeof import("node:inspector")
   readonly "node:process": typeof import("node:process")
   readonly "node:timers": typeof import("node:timers")
   readonly "node:tls": typeof import("node:tls")

@@ -3,14 +3,15 @@
  *
  * @module
  */
-import process from "node:process"
 import type { Runtime, Session } from "node:inspector"
 import { Result } from "effect"
+import { builtin } from "./builtin.ts"
 import { violated } from "./invariant.ts"
 
 /** V8 answers at once. Deno 2.9.6 defers that answer by a tick, for which a simulated world cannot wait. */
 const answerOf = <A>(post: (take: (error: Error | null, answer: A) => void) => void): A => {
   const answers: Array<Result.Result<A, Error>> = []
+  const process = builtin("node:process")
   const [{ nextTick }, deferred] = [process, new Array<() => void>()]
   process.nextTick = (task) => void deferred.push(() => task())
   try {
@@ -42,7 +43,7 @@ const readScopes = (session: Session): void => {
 
 /** The variables around a function, from the innermost scope on, and without the global one. */
 const scopesOf = (fn: unknown): ReadonlyArray<Readonly<Record<string, unknown>>> => {
-  const [session, passed] = [new (process.getBuiltinModule("node:inspector").Session)(), { fn, scopes: [] }]
+  const [session, passed] = [new (builtin("node:inspector").Session)(), { fn, scopes: [] }]
   session.connect()
   Reflect.set(globalThis, mailbox, passed)
   try {

@@ -51,7 +51,7 @@ export const rooms: ReadonlyArray<Room> = [
   room("modules of Node", [], { files: /^src\/internal\/(builtin|private\/deno)\.ts$/ }),
   room("internal/time", ["modules of Node"]),
   room("encodings", ["modules of Node"], { files: /^src\/internal\/(hashes|structuredText)\.ts$/ }),
-  room("closures", [], { files: /^src\/internal\/closure\.ts$/ }),
+  room("closures", ["modules of Node"], { files: /^src\/internal\/closure\.ts$/ }),
   room("log formats", ["modules of Node"], { files: /^src\/internal\/logging\.ts$/ }),
   room("durable files", [], { files: /^src\/internal\/durable\.ts$/ }),
   room("internal", ["durable files"]),
