@@ -183,16 +183,21 @@ const drawConfig = Effect.fnUntraced(function* (protocol: LogProtocol) {
   })
   // With one slot per message, a fault can come between any two slots. A long log would take too long to send that way.
   const isOneByOne = clientConfig.compactEvery < 1_000_000 && (yield* Random.nextBoolean)
+  // Without a leader most slots are empty, and only longer messages hold those in runs.
+  const shortest = allPropose(protocol) ? 400 : 64
+  // A day may sync each part of a snapshot by itself. With many parts every few slots, a slow disk would never catch up.
+  const isDiskBusy = drawn.syncMs > clientConfig.compactEvery
   const canWaitForOthers = Math.min(drawn.quorums.phase1, drawn.quorums.phase2) > 1
   return {
     ...drawn,
     ...clientConfig,
+    ...isDiskBusy && { partLength: 2000 },
     founds: canWaitForOthers && (yield* Random.nextBoolean) && (yield* canWaitForVote(protocol, drawn)),
     // Most mistakes in a recovery show only if a disk is lost while other nodes fail too.
     canLoseDisks: drawn.canLoseDisks ||
       (canWaitForOthers && !hasFixedMembers(protocol) && (yield* Random.nextBoolean)),
     maxDown: yield* oneOf(drawn.maxDown, drawn.nodes),
-    pace: { ...drawn.pace, ...isOneByOne && (yield* pick([{ maxTransfer: 1 }, { maxMessageLength: 64 }])) },
+    pace: { ...drawn.pace, ...isOneByOne && (yield* pick([{ maxTransfer: 1 }, { maxMessageLength: shortest }])) },
     strikesElection: yield* oneOf(true, true, false),
   }
 })
