@@ -61,6 +61,9 @@ interface Queued extends Job {
  */
 const rememberedMs = 60_000
 
+/** If a stop comes this late, the whole process may have been paused. So the query gets one more run. */
+const lateMs = 250
+
 /** The time limit of a whole slice. A query that is cut off by it runs again alone, with its own limit. */
 const togetherMs = 100
 
@@ -94,9 +97,12 @@ export class Queries {
 
   /** Runs a query at once. */
   now(query: Query, awaited?: Queued["awaited"]): Reading {
-    const { within } = this.with.timers
+    const { nowMs, timers: { within } } = this.with
     if (within === undefined || limitOf(query) === Infinity) return this.read(query, awaited)
-    return Option.getOrElse(within(limitOf(query), () => this.read(query, awaited)), () => this.stopped(query))
+    const attempt = (one: Query) => within(limitOf(one), () => this.read(one, awaited))
+    const dueMs = nowMs() + limitOf(query)
+    const again = () => nowMs() > dueMs + lateMs ? attempt(decodedAgain(query)) : Option.none()
+    return Option.getOrElse(Option.orElse(attempt(query), again), () => this.stopped(query))
   }
 
   /** Runs queries at once, until this time has passed. Returns the readings of the first ones, and at least one. */

@@ -57,3 +57,46 @@ describe("A crowd of slow reads", () => {
       expect((yield* answers).at(-1)).toMatchObject({ _tag: "Unavailable", why: expect.stringContaining("stopped") })
     }))
 })
+
+describe("A read that is stopped", () => {
+  /** Its first runs are stopped this long after their limit. */
+  const readAfter = Effect.fnUntraced(function* (log: ReplicatedLogService, ...lateMs: Array<number>) {
+    let [passedMs, isReading] = [0, false]
+    const Quick = ReplicatedService.make("Quick", {
+      rpcs: RpcGroup.make(Rpc.make("Read", { success: Schema.Int }).annotate(ReadOnly, true)),
+      state: Schema.Int,
+      initial: 7,
+      handlers: { Read: (state) => Effect.succeed([state, state] as const) },
+    })
+    const within: Timers["within"] = (limitMs, run) => {
+      if (!isReading || lateMs.length === 0) return Option.some(run())
+      passedMs += limitMs + lateMs.shift()!
+      return Option.none()
+    }
+    const client = yield* scriptedOn(log, { services: [Quick] }).pipe(
+      Effect.updateService(Timers, (timers): Timers => ({ ...timers, within })),
+      Effect.updateService(Clock.Clock, (clock) => ({
+        ...clock,
+        monotonicTimeNanosUnsafe: () => clock.monotonicTimeNanosUnsafe() + BigInt(passedMs * 1e6),
+      })),
+    )
+    isReading = true
+    return yield* client.query("Quick.Read", null, "stale")
+  })
+
+  world(
+    "by a pause of its process runs again",
+    (log) => Effect.map(readAfter(log, 900), (answer) => expect(valueOf(answer)).toBe(7)),
+  )
+
+  for (const [when, ...lateMs] of [["on time", 10], ["late twice", 900, 900]] as const) {
+    world(
+      `${when} dies`,
+      (log) =>
+        Effect.map(
+          readAfter(log, ...lateMs),
+          (answer) => expect(JSON.stringify(answer)).toContain("was stopped after"),
+        ),
+    )
+  }
+})
