@@ -4,8 +4,7 @@
  *
  * @module
  */
-import { Effect, Equal, FiberMap, Option, Redacted, Stream } from "effect"
-import { createHash } from "node:crypto"
+import { Effect, Equal, FiberMap, Option, Stream } from "effect"
 import { violated } from "../../internal/invariant.ts"
 import { merge, ownerOf, type Partition, rangeAt } from "../../model/Partition.ts"
 import { ReplicatedLog } from "../../protocols/ReplicatedLog.ts"
@@ -24,7 +23,7 @@ import { makeHandOver, preferredLeaders } from "./balance.ts"
 import { carry } from "./courier.ts"
 import { clientAt, type Duty, persist } from "./duty.ts"
 import { copyAndCut, sweep } from "./split.ts"
-import { checkFitsSource, checkNotReplaced } from "./startup.ts"
+import { checkAtStart, credentialsOf } from "./startup.ts"
 
 interface Leading extends Duty {
   readonly members: MembersService
@@ -112,26 +111,6 @@ const inform = ({ local, members, partitions }: Leading): boolean => {
   return isOneOfMany
 }
 
-const checkAtStart = Effect.fnUntraced(function* (duty: Leading) {
-  const { local: { changes }, members } = duty
-  const asSpare = changes.pipe(
-    Stream.map(({ state }) => state.incoming),
-    Stream.changesWith((a, b) => Equal.equals([a?.source, a?.credentials], [b?.source, b?.credentials])),
-    Stream.switchMap((incoming) => incoming ? Stream.fromEffect(checkFitsSource(duty, incoming)) : Stream.empty),
-  )
-  yield* Effect.raceFirst(
-    Stream.runDrain(asSpare),
-    Stream.runHead(Stream.filter(changes, ({ isChecking }) => isChecking)),
-  )
-  while (!inform(duty)) yield* Effect.sleep("100 millis")
-  yield* checkNotReplaced(duty, members.identity().id)
-})
-
-const digestOf = (setting: Option.Option<Redacted.Redacted>): string =>
-  Option.isNone(setting)
-    ? ""
-    : createHash("sha256").update(Redacted.value(setting.value).trim()).digest("hex").slice(0, 3)
-
 const lead = Effect.fnUntraced(function* (duty: Leading) {
   const running = yield* FiberMap.make<string>()
   yield* Stream.runForEach(
@@ -148,17 +127,16 @@ const lead = Effect.fnUntraced(function* (duty: Leading) {
 }, Effect.scoped)
 
 /** Keeps the node's client informed, and does the leader's tasks whenever this node leads, until the scope closes. */
-export const run = Effect.fnUntraced(function* (services: Services, { secret, token }: Settings) {
+export const run = Effect.fnUntraced(function* (services: Services, settings: Settings) {
   const { partition: local } = yield* Replica
   if (!(local instanceof LocalPartition)) return
   const [members, log, own] = [yield* Members, yield* ReplicatedLog, yield* Partitions.client]
   const partitions = (yield* ReplicatedClient).partitions ?? violated("the client of a node knows no partitions")
   const actors = services.filter(placementOf).map(({ name }) => contractOf(name))
   const handOver = makeHandOver(members.self.id, partitions.home, log)
-  const credentials = { secret: digestOf(Option.some(secret)), token: digestOf(token) }
-  const duty = { credentials, local, partitions, own, members, actors, handOver }
+  const duty = { credentials: credentialsOf(settings), local, partitions, own, members, actors, handOver }
   yield* Effect.forkScoped(Stream.runForEach(local.changes, () => Effect.sync(() => inform(duty))))
-  yield* Effect.forkScoped(checkAtStart(duty))
+  yield* Effect.forkScoped(checkAtStart(duty, members, () => inform(duty)))
   yield* log.leaderChanges.pipe(
     Stream.map(Option.contains(members.self.id)),
     Stream.changes,

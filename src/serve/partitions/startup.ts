@@ -3,10 +3,13 @@
  *
  * @module
  */
-import { Array as Arr, Effect, Struct } from "effect"
+import { Array as Arr, Effect, Equal, Option, Redacted, Stream, Struct } from "effect"
+import { Sha256 } from "../../internal/hashes.ts"
 import { merge, ownerOf, type Partition } from "../../model/Partition.ts"
-import type { Incoming } from "../../replicated/wire/partitions.ts"
+import type { Credentials, Incoming } from "../../replicated/wire/partitions.ts"
 import { Partitions } from "../../services/partitions/contract.ts"
+import type { MembersService } from "../membership/Members.ts"
+import type { Settings } from "../settings/settings.ts"
 import { clientAt, type Duty, persist } from "./duty.ts"
 
 const reportOf = (duty: Duty, other: Partition) =>
@@ -16,7 +19,7 @@ const reportOf = (duty: Duty, other: Partition) =>
 const patience = "2 seconds"
 
 /** Lets the node serve, unless a restored cluster has replaced its own, which has this id. */
-export const checkNotReplaced = Effect.fnUntraced(function* (duty: Duty, id: string | null) {
+const checkNotReplaced = Effect.fnUntraced(function* (duty: Duty, id: string | null) {
   const { directory: known, from } = duty.local.ownership.state
   const reports = yield* Effect.forEach(
     known.filter((other) => other.from !== from),
@@ -29,7 +32,7 @@ export const checkNotReplaced = Effect.fnUntraced(function* (duty: Duty, id: str
 })
 
 /** Lets a spare node take the pages of a split, once it can work with the source. After the cut it would be too late. */
-export const checkFitsSource = Effect.fnUntraced(function* (duty: Duty, { credentials, source }: Incoming) {
+const checkFitsSource = Effect.fnUntraced(function* (duty: Duty, { credentials, source }: Incoming) {
   const { local, own, partitions } = duty
   // It may only be replaying its log.
   if ((yield* own.Report()).mode !== "spare") return
@@ -49,3 +52,30 @@ export const checkFitsSource = Effect.fnUntraced(function* (duty: Duty, { creden
   )
   local.admit()
 }, (effect) => persist("reach the source of its actors", effect))
+
+/** Runs each check when it applies. `inform` tells the node's client of the other partitions, if there are any. */
+export const checkAtStart = Effect.fnUntraced(function* (duty: Duty, members: MembersService, inform: () => boolean) {
+  const { changes } = duty.local
+  const asSpare = changes.pipe(
+    Stream.map(({ state }) => state.incoming),
+    Stream.changesWith((a, b) => Equal.equals([a?.source, a?.credentials], [b?.source, b?.credentials])),
+    Stream.switchMap((incoming) => incoming ? Stream.fromEffect(checkFitsSource(duty, incoming)) : Stream.empty),
+  )
+  yield* Effect.raceFirst(
+    Stream.runDrain(asSpare),
+    Stream.runHead(Stream.filter(changes, ({ isChecking }) => isChecking)),
+  )
+  while (!inform()) yield* Effect.sleep("100 millis")
+  yield* checkNotReplaced(duty, members.identity().id)
+})
+
+const digestOf = (setting: Redacted.Redacted): string => {
+  const hash = new Sha256()
+  hash.add(Redacted.value(setting).trim())
+  return hash.hex().slice(0, 3)
+}
+
+export const credentialsOf = ({ secret, token }: Settings): Credentials => ({
+  secret: digestOf(secret),
+  token: Option.isSome(token) ? digestOf(token.value) : "",
+})
