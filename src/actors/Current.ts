@@ -12,6 +12,8 @@ export interface Address {
   readonly name: string
   readonly text: string
   readonly partition: () => string
+  /** Why that partition key does not lead to the actor's bucket; `undefined` if it does. */
+  readonly drift: () => string | undefined
 }
 
 /** A message before it is checked and encoded. Its procedure is that of the receiver's service. */

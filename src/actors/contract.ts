@@ -11,7 +11,7 @@ import { type ActorKey, ActorKeys, OfActor } from "../model/ActorKey.ts"
 import * as Partition from "../model/Partition.ts"
 import { partAt } from "../model/storable/Storable.ts"
 import { propsOf } from "../replicated/machine/annotations.ts"
-import { BucketOf } from "../replicated/machine/partitions/Placement.ts"
+import { BucketOf, type Placement } from "../replicated/machine/partitions/Placement.ts"
 import * as ReplicatedService from "../replicated/ReplicatedService.ts"
 import * as Admin from "./admin.ts"
 import { type Address, type Message, withTurn } from "./Current.ts"
@@ -32,6 +32,7 @@ export interface Contract {
   readonly addressOf: (key: ActorKey) => Address
   readonly bucketOf: (key: ActorKey) => number
   readonly partitionKey: ((key: ActorKey) => unknown) | undefined
+  readonly pin: Placement["pin"]
 }
 
 const contracts = new WeakMap<object, Contract>()
@@ -65,26 +66,46 @@ const checkNames = (name: string, { requests }: ReplicatedService.AnyContract["r
   throw new TypeError(`the actor "${name}" has a procedure "${taken}"; only Synod's own begin with "${Admin.reserved}"`)
 }
 
+const locating = (
+  name: string,
+  keys: ActorKeys,
+  partitionKey: Contract["partitionKey"],
+): Pick<Contract, "addressOf" | "bucketOf" | "pin"> => {
+  let pinned = partitionKey
+  const textBy = (by: typeof pinned, key: ActorKey) => by === undefined ? keys.textOf(key) : JSON.stringify(by(key))
+  // An actor whose `partitionKey` throws can call no other one directly, so it may live anywhere.
+  const placeBy = (by: typeof pinned, key: ActorKey) =>
+    Result.getOrUndefined(Result.try(() => textBy(by, key))) ?? "null"
+  const driftOf = (key: ActorKey) =>
+    placeBy(pinned, key) === placeBy(partitionKey, key)
+      ? undefined
+      : `the partitionKey of "${name}" uses a table or variable ` +
+        "that has changed since the node started. With several partitions, it may use only constants"
+  return {
+    addressOf: (key) => ({
+      name,
+      text: keys.textOf(key),
+      partition: () => textBy(partitionKey, key),
+      drift: () => driftOf(key),
+    }),
+    bucketOf: (key) => Partition.bucketOf(placeBy(pinned, key)),
+    pin: (copy) => void (pinned = copy),
+  }
+}
+
 const erased = (name: string, options: Options<ActorKey, Rpc.Any>): Contract => {
   const keys = new ActorKeys(name, options.key)
-  // An actor whose `partitionKey` throws can call no other one directly, so it may live anywhere.
-  const bucketOf = (key: ActorKey) =>
-    Partition.bucketOf(Result.getOrUndefined(Result.try(() => addressOf(key).partition())) ?? JSON.stringify(null))
+  const { addressOf, bucketOf, pin } = locating(name, keys, options.partitionKey)
   // A node checks the payload first. A client only makes a guess.
   const ofPayload: BucketOf = (payload) => bucketOf(partAt(payload, ["key"]) as ActorKey)
   const rpcs = RpcGroup.make(
     ...options.rpcs.requests.values().map((rpc) => addressed(keys, rpc).annotate(BucketOf, ofPayload)),
   )
     .annotateMerge(options.rpcs.annotations)
-  const { partitionKey } = options
   const procedures = Record.fromEntries(rpcs.requests)
-  const addressOf = (key: ActorKey): Address => {
-    const text = keys.textOf(key)
-    return { name, text, partition: () => partitionKey === undefined ? text : JSON.stringify(partitionKey(key)) }
-  }
   const messages: Contract["messages"] = (key, use) =>
     Record.map(procedures, (rpc) => (payload) => use({ to: addressOf(key), rpc, key, payload }))
-  return { name, keys, rpcs, messages, addressOf, bucketOf, partitionKey }
+  return { name, keys, rpcs, messages, addressOf, bucketOf, pin, partitionKey: options.partitionKey }
 }
 
 /** Makes a contract. */

@@ -22,7 +22,7 @@ const madeUp: { readonly [Type in Field["type"]]: ReadonlyArray<Part> } = {
 
 const partsOf = (key: Key): ReadonlyArray<Part> => typeof key === "object" ? key : [key]
 
-export const placementOf = ({ bucketOf, keys, partitionKey }: Contract): Placement => {
+export const placementOf = ({ addressOf, bucketOf, keys, partitionKey, pin }: Contract): Placement => {
   const bucketOfKey = (json: string) => bucketOf(JSON.parse(json))
   const ofSystem = (table: string | undefined, [first, second]: ReadonlyArray<Part>, row: unknown): number => {
     switch (table) {
@@ -41,6 +41,8 @@ export const placementOf = ({ bucketOf, keys, partitionKey }: Contract): Placeme
   return {
     bucketOfKey,
     partitionKey,
+    pin,
+    driftOf: (json) => addressOf(JSON.parse(json)).drift(),
     bucketOfRow: ([table, inner], key, row) =>
       table === "system" ? ofSystem(inner, partsOf(key), row) : bucketOf(keys.fromParts(partsOf(key))),
     sampleKeys: (state) => {

@@ -1,5 +1,5 @@
 /**
- * Finds the variables that a function takes from outside itself. Only V8's inspector can see those.
+ * Finds the variables that a function takes from outside itself, and replaces them. Only V8's inspector can see those.
  *
  * @module
  */
@@ -76,4 +76,14 @@ export const closureOf = (fn: object): { globals: ReadonlyArray<string>; values:
     return scope === undefined ? [] : [[name, scope[name]] as const]
   }))
   return { globals: names.filter((name) => !values.has(name)), values }
+}
+
+/** A copy of a function whose outer variables are these constants. */
+export const withConstants = (
+  fn: object,
+  constants: ReadonlyMap<string, unknown>,
+): (...args: Array<unknown>) => unknown => {
+  const head = `"use strict"; const [${[...constants.keys()].join()}] = arguments`
+  const copyOf = (code: string) => Object.freeze(new Function(`${head}; return ${code}`)(...constants.values()))
+  return Result.getOrElse(Result.try(() => copyOf(`(${fn})`)), () => copyOf(`Object.values({${fn}})[0]`))
 }

@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto"
 import { Effect, Random, Result, Schema } from "effect"
 import { expect, it } from "vitest"
-import { fingerprintOf } from "../../src/replicated/machine/partitions/fingerprint.ts"
+import { fingerprintOf, frozenCopyOf } from "../../src/replicated/machine/partitions/fingerprint.ts"
 import * as Escape from "../../src/internal/escape.ts"
 import { Dice } from "../../src/testing/faults/Dice.ts"
 
@@ -49,6 +49,30 @@ it("drawn expressions have equal fingerprints exactly if they differ only in nam
   const fingerprints = Array.from(programs, of)
   expect(new Set(fingerprints).size).toBe(programs.size)
   expect(Array.from(programs, (program) => of(restyled(program)))).toEqual(fingerprints)
+  for (const fn of Array.from(programs, (program) => new Function(program)())) {
+    expect(frozenCopyOf(fn)!(3)).toEqual(fn(3))
+  }
+})
+
+it.each([
+  ["let n = 1", "(k) => k + n", "n++"],
+  ["const c = { deep: { n: [1] }, url: new URL('http://localhost') }", "(k) => c.deep.n.length", "c.deep.n.push(2)"],
+  ["const homes = new Map([[3, { n: 1 }]])", "(k) => homes.get(k).n", "homes.get(3).n++"],
+  ["const vips = new Set([1])", "{ key(k) { return vips.has(k) } }.key", "vips.add(3)"],
+  ["const util = { f: (k) => k > 0 ? 2 * util.f(k - 1) : 1 }", "(k) => util.f(k)", "util.f = () => 0"],
+])("with %s, the copy of %s ignores %s", (constants, source, statement) => {
+  const [fn, change] = new Function(`${constants}; return [${source}, () => ${statement}]`)()
+  const [copy, before] = [frozenCopyOf(fn)!, fn(3)]
+  change()
+  expect(fn(3)).not.toBe(before)
+  expect(copy(3)).toBe(before)
+})
+
+it.each(["n++", "list.push(k)", "record[k] = 1", "set.add(k)"])("a copy throws at %s", (write) => {
+  const fn = new Function(`let n = 0, list = [1], record = { a: 1 }, set = new Set([1]); return (k) => ${write}`)()
+  const copy = frozenCopyOf(fn)
+  expect(copy).toBeTypeOf("function")
+  expect(() => copy!(3)).toThrow(TypeError)
 })
 
 it("a function of another module counts, and no global is left behind", () => {
@@ -57,7 +81,7 @@ it("a function of another module counts, and no global is left behind", () => {
   expect(Reflect.ownKeys(globalThis)).toEqual(before)
 })
 
-const aliases = new Map()
+const [aliases, digit] = [new Map(), /\d/g]
 const Team = Schema.String.pipe(Schema.brand("Team"))
 const [url, bound] = [new URL("http://localhost"), String.bind(null)]
 
@@ -67,6 +91,7 @@ it.each([
   [() => Date.now(), 'it uses "Date"'],
   [(key: string) => Team.make(key), 'it uses "Team"'],
   [(key: string) => aliases.get(key), 'it uses "aliases", which is empty'],
+  [(key: string) => digit.test(key), "remembers its last match"],
   [() => url.host, 'it uses "url", which is not plain data'],
   [(key: string) => bound(key), 'it uses "bound"'],
   [(key: string) => createHash("md5").update(key).digest("hex"), "it uses "],

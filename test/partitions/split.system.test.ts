@@ -21,6 +21,7 @@ import {
   report,
   restartAll,
   rpcs,
+  second,
   split,
   third,
 } from "./fixture.ts"
@@ -186,6 +187,45 @@ inCluster("a changed helper is refused, although its actor does not exist yet an
   yield* deployAt(0, withHelper((same) => same))
   expect(yield* account(first).Add({ amount: 1 })).toBe(1)
 }, { partitions: 2, services: [unchanged] })
+
+const homes = new Map([["vip", first]])
+let suffix = ""
+
+inCluster("a table or variable that changes while the program runs moves no actor", function* () {
+  const account = yield* Account.client
+  const keys = [first, second, third, fourth]
+  for (const key of keys) yield* account(key).Add({ amount: 5 })
+  homes.set(fourth, first)
+  suffix = "!"
+  for (const key of keys) expect(yield* account(key).Add({ amount: 1 })).toBe(6)
+}, { partitions: 2, services: [withHelper((key) => homes.get(key) ?? key + suffix)] })
+
+const teams = new Map([["vip", first]])
+const Member = Actor.make("Member", {
+  key: Schema.String,
+  partitionKey: (key) => teams.get(key) ?? key,
+  rpcs: RpcGroup.make(Rpc.make("Poke", { payload: { next: Schema.NullOr(Schema.String) } })),
+})
+const members = Actor.implement(Member, {
+  state: Schema.Int,
+  initial: 0,
+  handlers: {
+    Poke: ({ next }, self) => next === null ? self.set(1) : Member.local(next).Poke({ next: null }),
+  },
+})
+
+inCluster("such a change allows no direct call to an actor of another partition", function* () {
+  const member = (yield* Member.client)(first)
+  yield* member.Poke({ next: "vip" })
+  teams.set(fourth, first)
+  expect(String(yield* Effect.exit(member.Poke({ next: fourth })))).toContain("has changed since the node started")
+}, { partitions: 2, services: [members] })
+
+const seats = new Map([["vip", 0]])
+
+inCluster("actors whose partition key fills its own table do not split", function* () {
+  expect((yield* Effect.flip(split)).message).toMatch(/nothing has moved: .* has changed since the node started/)
+}, { services: [withHelper((key) => `${seats.get(key) ?? seats.set(key, seats.size).size - 1}`)] })
 
 inCluster("actors whose partition key could change unnoticed do not split", function* () {
   expect((yield* Effect.flip(split)).message).toMatch(/nothing has moved: .* it uses "Deno"/)

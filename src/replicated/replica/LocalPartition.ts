@@ -7,10 +7,11 @@ import { Effect, Queue, Result, type Scope, Stream } from "effect"
 import { violated } from "../../internal/invariant.ts"
 import type { Range } from "../../model/Partition.ts"
 import type { Obstacle } from "../machine/Obstacle.ts"
-import { fingerprintOf } from "../machine/partitions/fingerprint.ts"
+import { fingerprintOf, frozenCopyOf } from "../machine/partitions/fingerprint.ts"
 import { misplacementOf, type Ownership, starting } from "../machine/partitions/Ownership.ts"
 import { Transfer } from "../machine/partitions/Transfer.ts"
 import type { InstalledState } from "../machine/InstalledState.ts"
+import type { Compiled } from "../machine/Procedure.ts"
 import type { WriteSet } from "../machine/WriteSet.ts"
 import type { Samples } from "../wire/partitions.ts"
 
@@ -29,7 +30,10 @@ export class LocalPartition {
     this.onChecked = onChecked
     machine.unchecked = starting
     // A table that the program fills later must still be empty when the fingerprints are taken.
-    for (const { service } of machine.services.values()) misplacementOf(service, [])
+    for (const { service: { placement } } of machine.services.values()) {
+      const copy = placement?.partitionKey && frozenCopyOf(placement.partitionKey)
+      if (copy !== undefined) placement?.pin(copy)
+    }
     this.told = this.ownership
   }
 
@@ -65,7 +69,9 @@ export class LocalPartition {
 
   /** Why this program's actors cannot spread over partitions, if so. */
   get whyIndivisible(): string | undefined {
-    const all = Array.from(this.machine.services.values()).flatMap(({ service }) => misplacementOf(service, []) ?? [])
+    const all = Array.from(this.machine.services.values()).flatMap(({ service }) =>
+      misplacementOf(service, []) ?? this.driftOf(service) ?? []
+    )
     return all.length === 0 ? undefined : all.join("; and ")
   }
 
@@ -105,6 +111,10 @@ export class LocalPartition {
   restored(): void {
     for (const transfer of this.transfers) transfer.startOver()
     this.observe()
+  }
+
+  private driftOf({ name, placement }: Compiled): string | undefined {
+    return placement?.sampleKeys(this.machine.records.get(name)?.data.stored).map(placement.driftOf).find(Boolean)
   }
 
   private checked(obstacle: Obstacle | undefined): void {

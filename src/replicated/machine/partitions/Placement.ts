@@ -27,6 +27,10 @@ export interface Placement {
   readonly bucketOfKey: (key: string) => number
   /** The function that gives partition keys, if there is one. */
   readonly partitionKey: object | undefined
+  /** From now on, buckets follow from this copy of that function. */
+  readonly pin: (copy: (key: unknown) => unknown) => void
+  /** Why the function no longer leads to the bucket of this key; `undefined` if it does. */
+  readonly driftOf: (key: string) => string | undefined
   /** Some keys of this state, and some made-up ones. */
   readonly sampleKeys: (state: Stored | undefined) => ReadonlyArray<string>
 }
