@@ -237,6 +237,12 @@ describe("The replicated disk of a coordinator", () => {
     expect((yield* open(log)).cells).toEqual({ t: "abort" })
   })
 
+  simulated("takes writes while its snapshot waits for a node that copies the last one", function* () {
+    const disk = yield* open({ ...yield* newLog, compact: () => Effect.never })
+    const writes = Effect.forEach(Array(300).keys(), (n) => set(disk, "t", n))
+    expect(yield* Effect.isSuccess(Effect.timeout(writes, "1 minute"))).toBe(true)
+  })
+
   simulated("compacts its log to the decisions that are not forgotten", function* () {
     const log = yield* newLog
     const disk = yield* open(log)

@@ -62,6 +62,7 @@ export class ReplicatedDisk {
       .pipe(
         Effect.catchTag("Compacted", () => this.#restore()),
         Effect.forever,
+        Effect.raceFirst(this.#compacting),
       )
   }
 
@@ -96,10 +97,10 @@ export class ReplicatedDisk {
     return this.#applied.until(() => this.#next >= slot)
   }
 
-  #apply({ commands, slot }: DecidedSlot<Schema.Json>): Effect.Effect<void, NodeFailed | Schema.SchemaError> {
+  #apply({ commands, slot }: DecidedSlot<Schema.Json>): Effect.Effect<void, Schema.SchemaError> {
     return Effect.gen({ self: this }, function* () {
-      for (const json of commands) {
-        const command = yield* decode(json)
+      // All are decoded first, so that no snapshot comes between two of them.
+      for (const command of yield* Effect.forEach(commands, (json) => decode(json))) {
         if (command.version !== this.#version) continue
         for (const [cell, value] of command.cells) {
           if (value === null) this.#cells.delete(cell)
@@ -110,8 +111,13 @@ export class ReplicatedDisk {
       }
       this.#next = advance(slot)
       this.#applied.notify()
-      if (this.#next - this.#snapshotEnd >= Math.max(knobs.coordinatorSlots, this.#cells.size)) yield* this.#compact()
     })
+  }
+
+  /** A snapshot waits while another node copies the last one, so this runs beside the slots. */
+  get #compacting(): Effect.Effect<never, NodeFailed> {
+    const isDue = () => this.#next - this.#snapshotEnd >= Math.max(knobs.coordinatorSlots, this.#cells.size)
+    return Effect.forever(Effect.flatMap(this.#applied.until(isDue), () => this.#compact()))
   }
 
   #compact(): Effect.Effect<void, NodeFailed> {
