@@ -221,7 +221,8 @@ export const status = Effect.gen(function* () {
   for (const { advice } of parts) yield* Effect.forEach(advice, printError)
   if (answers.length === 0) return yield* failure(whyNoneAnswers(nodes))
   const differ = answers.some(({ divergences }) => divergences?.[0] !== undefined)
-  return differ ? replicasDiffer : parts.some(({ answers }) => answers.length === 0) ? 1 : 0
+  const hasWrongProgram = all.some((one) => summaryOf(one)?.state === "wrong program")
+  return differ ? replicasDiffer : hasWrongProgram || parts.some(({ answers }) => answers.length === 0) ? 1 : 0
 })
 
 /** Prints the partitions with their load during one second. Returns the exit code, which is 1 unless all serve. */

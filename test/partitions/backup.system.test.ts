@@ -154,6 +154,8 @@ scenario("status and partitions say that a version does not fit the actors", fun
   yield* one.startAgain([purses(contractWith(() => first))])
   expect(yield* notesInState("wrong program", zero)).toContain("another partitionKey")
   expect(JSON.stringify(yield* synod("status", ...one.flags))).toContain("another partitionKey")
+  expect(process.exitCode).toBe(1)
+  process.exitCode = 0
 })
 
 const preflight = Effect.fnUntraced(function* (moved: ReadonlyArray<string>, ...flags: ReadonlyArray<string>) {

@@ -127,6 +127,9 @@ export const resume = Effect.fnUntraced(function* (clients: ReadonlyArray<Client
     const why = alone ? `partition ${alone.number} was restored alone` : "the backups are of different moments"
     return yield* refuse(
       `${why}: ${lossInWords(loss)}. A transaction over several may have lost a part. ` +
+        (alone
+          ? "Its old nodes do not answer; if they are only cut off, they still take writes, so end them for good. "
+          : "") +
         "Restore all partitions from one backup, or pass --accept-loss",
     )
   }
