@@ -103,14 +103,14 @@ const problemWith = (
 }
 
 /** A program's own service wins over a ready-made scenario of its name, as in `simulate`. */
-const serviceNamed = Effect.fnUntraced(function* (name: string, liars: number) {
+const serviceNamed = Effect.fnUntraced(function* (name: string, liars: number, splits: boolean) {
   const program = yield* Extensions
   const readyMade = serviceNames.find((known) => known === name)
   if (readyMade !== undefined && !isOwnService(name, program)) return readyMade
   if (liars > 0 && Object.keys({ ...program.singletons }).length > 0) {
     return yield* failure("a liar would run your singletons on the data of a test; pass --liars 0")
   }
-  return yield* scenarioNamed(name)
+  return yield* scenarioNamed(name, splits)
 })
 
 const keysIn = Effect.fnUntraced(function* (directory: string, nodes: number) {
@@ -124,7 +124,7 @@ export const chaos = Effect.fnUntraced(function* (options: Options) {
   const { nodes, protocol: claims } = yield* clusterOf({ ...options, nodes: yield* sizeOf(options) })
   const protocol = claims.name
   const liars = options.liars ?? (toleratesByzantine(claims) ? maxLiars(nodes) : 0)
-  const service = yield* serviceNamed(options.service, liars)
+  const service = yield* serviceNamed(options.service, liars, partitions > 1)
   const problem = problemWith(options, service, claims, nodes, liars)
   if (problem !== undefined) return yield* failure(problem)
   const console = yield* Console.Console

@@ -47,8 +47,8 @@ const find = Effect.fnUntraced(function* (name: string) {
 })
 
 /** What `chaos` runs for one of the program's services. */
-export const scenarioNamed = (name: string) =>
-  Effect.map(find(name), ({ subject, suite }) => scenarioOf(subject, suite))
+export const scenarioNamed = (name: string, splits: boolean) =>
+  Effect.map(find(name), ({ subject, suite }) => scenarioOf(subject, suite, splits))
 
 /** Runs the node that the environment describes, with another program. */
 const serveAs = (program: Extensions) =>

@@ -14,6 +14,7 @@ import { checkOf, problemWith } from "../campaign/services/audit/Replay.ts"
 import { drawSamples, RandomCaller, randomCalls } from "../campaign/services/randomCalls.ts"
 import type { Suite } from "../campaign/services/Suite.ts"
 import type { Subject, Workload } from "../campaign/Subject.ts"
+import { Cut, shareOf } from "./Cut.ts"
 import {
   combineVerdicts,
   holdsUnless,
@@ -53,6 +54,12 @@ export const checking = (invariants: ReadonlyArray<Invariant>, print: (line: str
       say(noDefect)
     }
 
+    override query(...asked: Parameters<StateMachine["query"]>) {
+      const share = asked[1] === "HeldFor" ? shareOf(this) : undefined
+      if (share !== undefined) print(share)
+      return super.query(...asked)
+    }
+
     override install(...parts: Parameters<StateMachine["install"]>): void {
       super.install(...parts)
       const beganMs = performance.now()
@@ -75,7 +82,11 @@ const divergences = Effect.map(
 /** A workload may fail with any error, and only this one says that nothing has happened. */
 const outcomeOf = (error: unknown) => Predicate.isTagged(error, "Unavailable") ? "refused" as const : "unknown" as const
 
-const startClients = ({ situations: declared }: Subject, suite: Suite, ofNodes: () => Verdict): Start =>
+const startClients = (
+  { situations: declared }: Subject,
+  suite: Suite,
+  ofNodes: Effect.Effect<Verdict, never, ReplicatedClient>,
+): Start =>
   Effect.fnUntraced(function* (options) {
     const { all: urls, alone, correct } = options.urlsOf(onlyCluster)
     const stage = stageOf(declared)
@@ -110,7 +121,7 @@ const startClients = ({ situations: declared }: Subject, suite: Suite, ofNodes: 
         }
         const violations = [...new Set(stage.violations), ...workload.verdict()]
         return combineVerdicts([
-          ofNodes(),
+          yield* Effect.provide(ofNodes, options.connect(urls, timeout)),
           holdsUnless(violations, ...suite.workload ? ["the workload's own checks"] : []),
           holdsUnless(yield* Effect.provide(divergences, options.connect(correct, timeout))),
           undecided("whether each answer matches the log, which only simulate checks"),
@@ -121,19 +132,29 @@ const startClients = ({ situations: declared }: Subject, suite: Suite, ofNodes: 
   })
 
 /** One run of a subject. Its nodes must use the machine of `checking`. */
-export const scenarioOf = (subject: Subject, suite: Suite): Scenario => {
-  const problems = new Map<string, string | null>()
+export const scenarioOf = (subject: Subject, suite: Suite, splits = false): Scenario => {
+  const [problems, cut] = [new Map<string, string | null>(), new Cut()]
   const verdictOn = (check: string): Verdict => {
     const problem = problems.get(check)
     if (problem === undefined) return undecided(`${check}, which no node has checked`)
     return holdsUnless(problem === null ? [] : [problem], check)
   }
-  const ofNodes = () => combineVerdicts([noDefect, ...suite.invariants.map(checkOf)].map(verdictOn))
+  const ofData = splits
+    ? Effect.catch(
+      Effect.retry(cut.judge(suite), { times: 5, schedule: Schedule.spaced("1 second") }),
+      (error) =>
+        Effect.succeed(
+          undecided(`rows, messages and invariants, because the partitions could not be held: ${messageOf(error)}`),
+        ),
+    )
+    : Effect.sync(() => combineVerdicts(suite.invariants.map(checkOf).map(verdictOn)))
+  const ofNodes = Effect.map(ofData, (verdict) => combineVerdicts([verdictOn(noDefect), verdict]))
   return {
     name: subject.name,
     clusters: [onlyCluster],
     command: ["chaos-service", subject.name],
     line: (line) => {
+      cut.hear(line)
       const said = Option.getOrUndefined(Schema.decodeOption(Checked)(line))
       if (said !== undefined) problems.set(said.check, problems.get(said.check) ?? said.problem)
     },

@@ -288,7 +288,7 @@ export const onPartitions = (scenario: Scenario, count: number, withinMs: number
             verdict,
             holdsUnless([...new Set(violations), ...left], "every split has ended", ...canaries.judged),
             undecided(
-              "owners, the rows and messages of your actors, and faulty links between partitions: run simulate",
+              "the order of your actors' messages, and faulty links between partitions: run simulate",
             ),
           ]),
       ),
