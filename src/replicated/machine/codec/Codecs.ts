@@ -3,18 +3,7 @@
  *
  * @module
  */
-import {
-  Array as Arr,
-  Chunk,
-  Exit,
-  identity,
-  Option,
-  Predicate,
-  Schema,
-  SchemaAST,
-  SchemaGetter,
-  SchemaParser,
-} from "effect"
+import { Chunk, Exit, identity, Option, Predicate, Schema, SchemaAST, SchemaGetter, SchemaParser } from "effect"
 import { once } from "../../../internal/memoize.ts"
 import { messageOf } from "../../../internal/messageOf.ts"
 import * as Log from "../../../model/Log.ts"
@@ -52,7 +41,7 @@ export interface PlacedTable {
 }
 
 const contains = (ast: AST, test: (part: AST) => boolean): boolean =>
-  reachableFrom(ast, (part) => Arr.fromNullishOr(definitionOf(part)?.row)).some(test)
+  reachableFrom(ast, (part) => definitionOf(part)?.row).some(test)
 
 /** Whether a Schema has byte arrays, or instances of a user's classes. Those cannot be frozen. */
 export const isMutable = (ast: AST): boolean =>

@@ -7,7 +7,7 @@
  *
  * @module
  */
-import { Array as Arr, Chunk, Equal, Option, Predicate, Schema, SchemaAST } from "effect"
+import { Chunk, Equal, Option, Predicate, Schema, SchemaAST } from "effect"
 import { chain, mix, ofText, weight } from "../../../model/hash.ts"
 import { fieldsOfClass, isAnyJson, type Kind, kindOf, nameOf } from "../../../model/storable/collections.ts"
 import { isObject } from "../../../model/storable/freeze.ts"
@@ -216,7 +216,7 @@ const mayBeLeftOut = (part: SchemaAST.AST): boolean =>
 
 /** A declared type within a Schema whose values a digest may leave out. */
 export const uncountedIn = ({ ast }: Schema.Constraint): SchemaAST.AST | undefined =>
-  reachableFrom(ast, (part) => Arr.fromNullishOr(definitionOf(part)?.row)).find(mayBeLeftOut)
+  reachableFrom(ast, (part) => definitionOf(part)?.row).find(mayBeLeftOut)
 
 /**
  * Raise it with every change to the way in which digests are taken. Nodes then compare only with their own kind, except

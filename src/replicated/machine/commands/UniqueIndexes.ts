@@ -15,7 +15,7 @@ import { reachableFrom } from "../schemaParts.ts"
 
 /** The unique indexes of all tables in a state, also of tables within rows. */
 export const uniqueIndexesIn = ({ ast }: Schema.Constraint): ReadonlyArray<IndexDefinition> => {
-  const rowOf = (part: SchemaAST.AST) => Arr.fromNullishOr(definitionOf(part)?.row)
+  const rowOf = (part: SchemaAST.AST) => definitionOf(part)?.row
   const definitions = new Set(reachableFrom(ast, rowOf).map(definitionOf))
   return Array.from(definitions).flatMap((table) => table === undefined ? [] : table.indexes).filter(isUnique)
 }

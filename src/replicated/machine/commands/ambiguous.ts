@@ -6,7 +6,7 @@
  *
  * @module
  */
-import { Array as Arr, Cause, Equal, Exit, Schema, SchemaAST } from "effect"
+import { Cause, Equal, Exit, Schema, SchemaAST } from "effect"
 import { violated } from "../../../internal/invariant.ts"
 import { nameOf } from "../../../model/storable/collections.ts"
 import { hasRival } from "../../../model/storable/rivals.ts"
@@ -33,7 +33,7 @@ export const isAmbiguous = (ast: AST): boolean =>
 
 /** Whether a Schema has such a union anywhere, also in the rows of a table or in the encoded side of a transformation. */
 export const hasAmbiguous = (ast: AST): boolean =>
-  reachableFrom(ast, (part) => Arr.fromNullishOr(definitionOf(part)?.row ?? part.encoding?.at(-1)?.to)).some(
+  reachableFrom(ast, (part) => definitionOf(part)?.row ?? part.encoding?.at(-1)?.to).some(
     isAmbiguous,
   )
 
