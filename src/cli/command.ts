@@ -4,12 +4,11 @@
  * @module
  */
 import { Console, Effect } from "effect"
-import { CliError, CliOutput, Command } from "effect/cli"
-import { ReadFile } from "../internal/files.ts"
+import { CliError, Command } from "effect/cli"
 import { release } from "../serve/version.ts"
 import { backupCommand, preflightCommand, restoreCommand, snapshotCommand } from "./command/backups.ts"
 import { benchCommand, callCommand, lockCommand, statusCommand, transactionsCommand } from "./command/clients.ts"
-import { formatter, refuse } from "./command/ending.ts"
+import { refuse } from "./command/ending.ts"
 import { exportCommand, importCommand } from "./command/files.ts"
 import { isUnclear, joinValues, markValue, pathOf, switches } from "./command/flags.ts"
 import { kvCommand } from "./command/kv.ts"
@@ -17,6 +16,7 @@ import { membersCommand, protocolCommand } from "./command/members.ts"
 import { messagesCommand } from "./command/messages.ts"
 import { devCommand, devNodeCommand, initCommand, keysCommand, serveCommand, startCommand } from "./command/nodes.ts"
 import { partitionsCommand } from "./command/partitions.ts"
+import { root, withInputAndOutput } from "./command/root.ts"
 import { rowsCommand, tablesCommand } from "./command/rows.ts"
 import {
   chaosCommand,
@@ -31,11 +31,9 @@ import {
   workerCommand,
 } from "./command/tools.ts"
 import { queuesCommand, workflowsCommand } from "./command/work.ts"
-import { makeReadFile } from "./pipes.ts"
 
 /** The command line. */
-export const synod = Command.make("synod").pipe(
-  Command.withDescription("Runs, tests and uses a cluster of replicated services"),
+export const synod = root.pipe(
   Command.withSubcommands([
     { group: "Projects", commands: [initCommand, devCommand, devNodeCommand] },
     {
@@ -89,6 +87,12 @@ export const synod = Command.make("synod").pipe(
   ]),
 )
 
+/** Flags that may come before a command, or replace it. */
+const globalFlags = ["--help", "-h", "--version", "-v", "--completions", "--log-level"]
+
+export const isCommand = (word: string): boolean =>
+  globalFlags.includes(word) || synod.subcommands.some(({ commands }) => commands.some(({ name }) => name === word))
+
 const parse = Command.runWith(synod, { version: release })
 
 /** Hints for texts that begin with "-", by the command that takes them. */
@@ -133,6 +137,5 @@ export const run = Effect.fnUntraced(
         : Effect.void
     yield* Effect.tapError(parse(words), explain)
   },
-  (effect) => Effect.provideService(effect, CliOutput.Formatter, formatter()),
-  Effect.provideServiceEffect(ReadFile, makeReadFile),
+  withInputAndOutput,
 )

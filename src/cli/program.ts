@@ -11,6 +11,7 @@ import * as NodeRuntime from "@effect/platform-node-shared/NodeRuntime"
 import * as NodeStdio from "@effect/platform-node-shared/NodeStdio"
 import * as NodeTerminal from "@effect/platform-node-shared/NodeTerminal"
 import { Console, Effect, Layer } from "effect"
+import { lazy } from "../internal/lazy.ts"
 import { logAs } from "../internal/logging.ts"
 import { checkOptions, type Forms } from "../internal/options.ts"
 import type * as Literal from "../protocols/log/LiteralProtocol.ts"
@@ -20,18 +21,18 @@ import { inFlatMemory } from "../runtime/AsyncContext.ts"
 import type { Application } from "../serve/Application.ts"
 import { problemWithServices, type Services } from "../serve/services.ts"
 import type { Subject } from "../testing/campaign/mod.ts"
-import { run, synod } from "./command.ts"
 import { logUnreported, refuse, skipTeardown } from "./command/ending.ts"
 import * as Modules from "./command/modules.ts"
+import { isServe, runServe } from "./command/root.ts"
 import { Extensions } from "./Extensions.ts"
 import { problemWithArguments } from "./garbled.ts"
 import * as Self from "./self.ts"
 
-/** Flags that may come before a command, or replace it. */
-const globalFlags = ["--help", "-h", "--version", "-v", "--completions", "--log-level"]
+const allCommands = lazy<typeof import("./command.ts")>(() => import("./command.ts" satisfies string))
 
-const isCommand = (word: string): boolean =>
-  globalFlags.includes(word) || synod.subcommands.some(({ commands }) => commands.some(({ name }) => name === word))
+const run = Effect.fnUntraced(function* (args: ReadonlyArray<string>) {
+  return yield* isServe(args) ? runServe(args) : (yield* allCommands).run(args)
+})
 
 /** Whether the main module is among the callers of this function. */
 const isCalledByMainModule = (): boolean => {
@@ -41,12 +42,6 @@ const isCalledByMainModule = (): boolean => {
   Error.stackTraceLimit = stackTraceLimit
   return stack.includes(`${Self.url()}:`)
 }
-
-/**
- * True if the main module starts the command line, or the first argument is one of its commands. False in a test or a
- * client that imports a program only for its services.
- */
-const isInvoked = (): boolean => isCalledByMainModule() || isCommand(process.argv.slice(2)[0] ?? "")
 
 /** Files, paths, standard streams, terminal and processes, by Node's modules, which Deno has too. */
 const platform = Layer.provideMerge(
@@ -116,7 +111,14 @@ const checkProtocols = Effect.fnUntraced(function* (args: ReadonlyArray<string>)
  * ```
  */
 export const main = (options: Options = {}): void => {
-  if (!isInvoked()) return
+  if (isCalledByMainModule()) return start(options)
+  const [first] = process.argv.slice(2)
+  if (first !== undefined) {
+    Effect.runPromise(Effect.map(allCommands, ({ isCommand }) => isCommand(first) && start(options)))
+  }
+}
+
+const start = (options: Options): void => {
   const { invariants, openRoutes, protocols: listed, routes, services = [], singletons, subjects = [] } = options
   // Only warnings, because released programs may pass further fields, such as `protocol`.
   checkOptions("main", options, forms, "none")
