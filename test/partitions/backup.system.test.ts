@@ -1,12 +1,13 @@
 /** Backups of several partitions, and the commands that read them. */
 import { copyFileSync, readdirSync } from "node:fs"
 import process from "node:process"
-import { Effect, Fiber, Latch } from "effect"
+import { Effect, Fiber, Latch, Result } from "effect"
 import { expect } from "vitest"
 import { Transaction } from "@synod/synod"
 import { each } from "../../src/replicated/client/partitions/each.ts"
 import * as Rows from "../../src/replicated/client/Rows.ts"
 import { awaitSplit, beginSplit, reportOf } from "../../src/services/partitions/operator.ts"
+import { summaryOf, survey } from "../../src/services/partitions/survey.ts"
 import { temporaryDirectory } from "../cli/program.ts"
 import {
   contractWith,
@@ -156,6 +157,16 @@ scenario("status and partitions say that a version does not fit the actors", fun
   expect(JSON.stringify(yield* synod("status", ...one.flags))).toContain("another partitionKey")
   expect(process.exitCode).toBe(1)
   process.exitCode = 0
+})
+
+scenario("a partition that has not replayed its log shows as missing, and not as spare", function* () {
+  const [[zero], spare] = [yield* startTwo, yield* start("two", { partition: 2 })]
+  const { entry } = (yield* survey(zero.client))[1]!
+  const nodes = (yield* spare.client.status).map((node) => ({
+    ...node,
+    status: Result.map(node.status, (status) => ({ ...status, leader: null })),
+  }))
+  expect([summaryOf({ nodes })?.state, summaryOf({ entry: entry!, nodes })?.state]).toEqual(["spare", "missing"])
 })
 
 const preflight = Effect.fnUntraced(function* (moved: ReadonlyArray<string>, ...flags: ReadonlyArray<string>) {

@@ -13,6 +13,7 @@ import type { ConsensusProtocol } from "../../../protocols/consensus/ConsensusPr
 import { ConsensusHistory } from "../../checking/mod.ts"
 import { pick, sleepAbout, together, untilDone } from "../chance.ts"
 import { type Subject, type Tampering, tamperingForms } from "../Subject.ts"
+import { ofPaxos } from "../unjudged.ts"
 import type { Judged } from "../Verdict.ts"
 import { type Clients, currentInstances, ofRoles, type Scene, type Usage } from "./ofRoles.ts"
 import { followsPaxos, PaxosChecker, paxosSituations } from "./PaxosChecker.ts"
@@ -98,8 +99,8 @@ export const usageOf = (protocol: ConsensusProtocol): Usage<Consensus> => {
     clients: (scene) => new ConsensusClients(scene),
     checks: ({ canLoseDisks, nodes, quorums }, stage, liars) =>
       isPaxos && liars.length === 0 && !canLoseDisks && followsPaxos(protocol, nodes, quorums)
-        ? { watchers: [new PaxosChecker(stage, quorums.phase2)], judged: { "the roles' messages and disks": 1 } }
-        : { watchers: [], judged: { "the roles' messages and disks": 0 } },
+        ? { watchers: [new PaxosChecker(stage, quorums.phase2)], judged: { [ofPaxos]: 1 } }
+        : { watchers: [], judged: { [ofPaxos]: 0 } },
   }
 }
 
