@@ -7,7 +7,7 @@
 import { Effect, Option, Schedule, Schema } from "effect"
 import { violated } from "../../internal/invariant.ts"
 import { buckets, contains } from "../../model/Partition.ts"
-import { each } from "../../replicated/client/partitions/each.ts"
+import { directory, each } from "../../replicated/client/partitions/each.ts"
 import { storedStateOf } from "../../replicated/machine/deploy/Upkeep.ts"
 import { ofRows } from "../../replicated/machine/partitions/Page.ts"
 import { placementOf } from "../../replicated/machine/partitions/Placement.ts"
@@ -44,6 +44,9 @@ export const shareOf = ({ ownership, services, transactions }: StateMachine): st
   })
   return Schema.encodeSync(Share)({ hold: ownership.state.heldFor, from, to, states })
 }
+
+const areWhole = (shares: ReadonlyArray<Share>): boolean =>
+  shares.reduce((sum, { from, to }) => sum + to - from, 0) === buckets
 
 const holdMs = 20_000
 
@@ -105,10 +108,12 @@ export class Cut {
   judge(suite: Suite): Effect.Effect<Verdict, unknown, ReplicatedClient> {
     return Effect.scoped(Effect.gen({ self: this }, function* () {
       const hold = crypto.randomUUID()
+      // Any partition takes a hold, so no refusal would tell the client of the others.
+      yield* directory
       const releases = yield* each(() => holdAs(hold))
       const shares = yield* each(() => Effect.flatMap(Partitions.client, ({ HeldFor }) => HeldFor())).pipe(
         Effect.map(() => [...this.#shares.values()].filter((share) => share.hold === hold)),
-        Effect.repeat({ until: ({ length }) => length === releases.length, schedule: Schedule.spaced("200 millis") }),
+        Effect.repeat({ until: areWhole, schedule: Schedule.spaced("200 millis") }),
         Effect.timeout(holdMs),
       )
       const channels = yield* Effect.forEach(suite.deployed.filter(placementOf), judgeChannels)

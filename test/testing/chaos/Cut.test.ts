@@ -18,8 +18,11 @@ const total = Invariant.make(
 const suite = suiteOf(service, undefined, { services: [service], invariants: [total], application: {} })
 
 it.effect("an invariant sees the actors of all partitions together", () => {
-  const cut = new Cut()
+  const [cut, lines] = [new Cut(), new Array<string>()]
   return Effect.gen(function* () {
+    // The client has yet to hear of the second partition.
+    expect((yield* cut.judge(suite)).violations).toEqual([])
+    expect(new Set(lines.flatMap((line) => JSON.parse(line).from ?? []))).toEqual(new Set([0, 128]))
     const account = yield* Account.client
     yield* account(fourth).Add({ amount: 5 })
     expect((yield* cut.judge(suite)).violations).toEqual(['over all partitions, the invariant "total" is broken'])
@@ -35,6 +38,12 @@ it.effect("an invariant sees the actors of all partitions together", () => {
     })
   }).pipe(
     Effect.provide(TestCluster.layer({ services: [service], partitions: 2 })),
-    Effect.provideService(Machine, checking([], (line) => cut.hear(line))),
+    Effect.provideService(
+      Machine,
+      checking([], (line) => {
+        lines.push(line)
+        cut.hear(line)
+      }),
+    ),
   )
 })
