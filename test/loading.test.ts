@@ -76,6 +76,7 @@ it("the program names at its start every package that a node loads lazily (src/c
   const later = [
     "src/cli/serve.ts",
     "src/serve/ownRouter.ts",
+    "src/serve/partitions/node.ts",
     "src/services/http/procedures.ts",
     "src/serve/observability/gauges.ts",
   ]

@@ -11,7 +11,7 @@ import { type ActorKey, ActorKeys, OfActor } from "../model/ActorKey.ts"
 import * as Partition from "../model/Partition.ts"
 import { partAt } from "../model/storable/Storable.ts"
 import { propsOf } from "../replicated/machine/annotations.ts"
-import { BucketOf, type Placement } from "../replicated/machine/partitions/Placement.ts"
+import { BucketOf, type Pinned } from "../replicated/machine/partitions/Placement.ts"
 import * as ReplicatedService from "../replicated/ReplicatedService.ts"
 import * as Admin from "./admin.ts"
 import { type Address, type Message, withTurn } from "./Current.ts"
@@ -32,7 +32,7 @@ export interface Contract {
   readonly addressOf: (key: ActorKey) => Address
   readonly bucketOf: (key: ActorKey) => number
   readonly partitionKey: ((key: ActorKey) => unknown) | undefined
-  readonly pin: Placement["pin"]
+  readonly pin: (copy: Pinned["copy"]) => void
 }
 
 const contracts = new WeakMap<object, Contract>()

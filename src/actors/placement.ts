@@ -3,12 +3,13 @@
  *
  * @module
  */
-import { Array as Arr, Schema } from "effect"
+import { Array as Arr, Result, Schema } from "effect"
 import { violated } from "../internal/invariant.ts"
+import { once } from "../internal/memoize.ts"
 import type { ActorKey, Field } from "../model/ActorKey.ts"
 import { partAt } from "../model/storable/Storable.ts"
 import type { Key, Part } from "../model/table/Key.ts"
-import type { Placement } from "../replicated/machine/partitions/Placement.ts"
+import type { Pinned, Placement } from "../replicated/machine/partitions/Placement.ts"
 import { isRows } from "../replicated/machine/stored/Stored.ts"
 import type { Contract } from "./contract.ts"
 import { sampledKeys } from "./limits.ts"
@@ -22,7 +23,35 @@ const madeUp: { readonly [Type in Field["type"]]: ReadonlyArray<Part> } = {
 
 const partsOf = (key: Key): ReadonlyArray<Part> => typeof key === "object" ? key : [key]
 
-export const placementOf = ({ addressOf, bucketOf, keys, partitionKey, pin }: Contract): Placement => {
+const madeUpKeys = (keys: Contract["keys"]): Array<ActorKey> =>
+  madeUp.string.map((_, round) =>
+    keys.fromParts(keys.fields.flatMap(({ type }, at) => Arr.rotate(madeUp[type], round + at).slice(0, 1)))
+  ).filter<ActorKey>(Schema.is(keys.schema))
+
+const pinningOf = (
+  { addressOf, keys, name, partitionKey, pin }: Contract,
+): Pick<Placement, "driftOf" | "fingerprint" | "pin"> => {
+  let pinned: Result.Result<Pinned, string> | undefined
+  const checked = ({ fingerprint }: Pinned) =>
+    madeUpKeys(keys).some((key) => addressOf(key).drift())
+      ? Result.fail("it uses a cache, a property of a function, or something that has changed since the node started")
+      : Result.succeed(fingerprint)
+  return {
+    pin: (given) => {
+      pinned = given
+      if (Result.isSuccess(given)) pin(given.success.copy)
+    },
+    fingerprint: once(() =>
+      partitionKey === undefined
+        ? Result.succeed(undefined)
+        : Result.flatMap(pinned ?? violated(`the partitionKey of "${name}" is not pinned`), checked)
+    ),
+    driftOf: (json) => addressOf(JSON.parse(json)).drift(),
+  }
+}
+
+export const placementOf = (contract: Contract): Placement => {
+  const { bucketOf, keys, partitionKey } = contract
   const bucketOfKey = (json: string) => bucketOf(JSON.parse(json))
   const ofSystem = (table: string | undefined, [first, second]: ReadonlyArray<Part>, row: unknown): number => {
     switch (table) {
@@ -41,15 +70,11 @@ export const placementOf = ({ addressOf, bucketOf, keys, partitionKey, pin }: Co
   return {
     bucketOfKey,
     partitionKey,
-    pin,
-    driftOf: (json) => addressOf(JSON.parse(json)).drift(),
+    ...pinningOf(contract),
     bucketOfRow: ([table, inner], key, row) =>
       table === "system" ? ofSystem(inner, partsOf(key), row) : bucketOf(keys.fromParts(partsOf(key))),
     sampleKeys: (state) => {
-      const invented = madeUp.string.map((_, round) =>
-        keys.fromParts(keys.fields.flatMap(({ type }, at) => Arr.rotate(madeUp[type], round + at).slice(0, 1)))
-      )
-      const [actors, found] = [partAt(state, ["actors"]), invented.filter<ActorKey>(Schema.is(keys.schema))]
+      const [actors, found] = [partAt(state, ["actors"]), madeUpKeys(keys)]
       if (isRows(actors, "Table")) {
         actors.contents.sample(sampledKeys, (key) => found.push(keys.fromParts(partsOf(key))))
       }

@@ -56,7 +56,7 @@ const scopesOf = (fn: unknown): ReadonlyArray<Readonly<Record<string, unknown>>>
 }
 
 /** Whether a word can name a variable. */
-export const isName = (word: string): boolean => Result.isSuccess(Result.try(() => new Function(`let ${word}`)))
+const isName = (word: string): boolean => Result.isSuccess(Result.try(() => new Function(`let ${word}`)))
 
 /** V8 keeps only the variables that a function uses. So a copy within a scope of all its words shows them, and never runs. */
 const freeNamesIn = (source: string): ReadonlyArray<string> => {

@@ -6,6 +6,7 @@ import { expect } from "vitest"
 import { Transaction } from "@synod/synod"
 import { each } from "../../src/replicated/client/partitions/each.ts"
 import * as Rows from "../../src/replicated/client/Rows.ts"
+import { placementOf } from "../../src/replicated/machine/partitions/Placement.ts"
 import { awaitSplit, beginSplit, reportOf } from "../../src/services/partitions/operator.ts"
 import { summaryOf, survey } from "../../src/services/partitions/survey.ts"
 import { temporaryDirectory } from "../cli/program.ts"
@@ -220,13 +221,12 @@ scenario("nodes with another token or secret get no actors", function* () {
   }
 })
 
-scenario("preflight finds an actor that a table has moved while the program ran", function* () {
-  const homes = new Map([["a", "b"]])
-  const services = [purses(contractWith((key) => homes.get(key) ?? key))]
+scenario("preflight finds a misplaced actor, even if the fingerprint is the same", function* () {
+  const services = [purses(contractWith())]
   const [zero, one] = [yield* start("zero", {}, services), yield* start("one", { partition: 1 }, services)]
   yield* awaitSplit(zero.client, yield* beginSplit(zero.client, one.client))
   yield* zero.purse(fourth).Add({ amount: 1 })
-  homes.set(fourth, first)
+  Object.assign(placementOf(services[0]!)!, { bucketOfRow: () => 0 })
   const { fiber, said } = yield* launch(services, "preflight", ...zero.flags)
   expect(yield* Effect.andThen(Fiber.join(fiber), said)).toContain(`"${fourth}" of actors in another partition`)
   process.exitCode = 0

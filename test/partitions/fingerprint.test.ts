@@ -2,9 +2,12 @@
 import { createHash } from "node:crypto"
 import { Effect, Random, Result, Schema } from "effect"
 import { expect, it } from "vitest"
-import { fingerprintOf, frozenCopyOf } from "../../src/replicated/machine/partitions/fingerprint.ts"
+import { pinnedOf } from "../../src/services/partitions/fingerprint.ts"
 import * as Escape from "../../src/internal/escape.ts"
 import { Dice } from "../../src/testing/faults/Dice.ts"
+
+const fingerprintOf = (fn: object) => Result.map(pinnedOf(fn), ({ fingerprint }) => fingerprint)
+const frozenCopyOf = (fn: object) => Result.getOrUndefined(pinnedOf(fn))?.copy
 
 /** A program ends with the function. */
 const of = (program: string) => Result.getOrThrow(fingerprintOf(new Function(program)()))
@@ -14,6 +17,7 @@ it.each([
   ["const n = 4, f = (k) => k % n; return (k) => `${f(k)}`", "const a = 4, b = c => c % a; return d => `${b(d)}`"],
   ["const c = { n: 4, port: 1 }; return (k) => k % c.n", "const c = { n: 4, port: 2 }; return (k) => k % c.n"],
   ["const k = 1, other = () => k; return (k) => k", "const k = 2, other = () => k; return (k) => k"],
+  ["return (k) => k * 2 + 1", "return (k) => { return (k * 2) + 1; }"],
   ["return ({ id }) => id % 1_000", "return ({ id: n }) => n % 1e3"],
   ["return (k) => ({ a: 'import' })[k]", "return (k) => ({ 'a': 'import' })[k]"],
   ["return { key(k) { return k } }.key", "return { key(id) { return id; } }.key"],
@@ -26,7 +30,12 @@ it.each([
   ["return (k) => k === 'vip' ? `${k}-§` : k", "eu", "us"],
   ["return (k) => /^§/.test(k) ? 0 : k", "eu", "us"],
   ["return (k) => ({ §: 0 })[k] ?? k", "eu", "us"],
+  ["return (k) => § && k.c ? 0 : k", "(k.a || k.b)", "k.a || k.b"],
+  ["return (k) => k.slice(§)", "1, -1", "1 -1"],
+  ["return (k) => { if (k.vip) § k = 0; return k }", ";", ""],
   ["return (k) => k § 7 ? 0 : k", "<", "<="],
+  ["return (k) => §(k)", "String", "Number"],
+  ["const n = §; return (k = n) => k", "1", "2"],
   ["const n = §; return (k) => k % n", "4", "'4'"],
   ["const homes = { § }, home = (k) => homes[k] ?? k; return (k) => home(k)", "a: 1", "a: 1, b: 1"],
   ["const homes = new Map([['a', §]]); return (k) => homes.get(k)", "1", "2"],
@@ -38,7 +47,7 @@ it.each([
 
 it("drawn expressions have equal fingerprints exactly if they differ only in names, quotes and comments", () => {
   const dice = new Dice(Effect.runSync(Random.withSeed(Effect.service(Random.Random), 1)))
-  const forms = ["[§ + §]", "[§ / §]", "[§ ? § : §]", "[§].at(§)", "[§].join(§)", "`a${§}`", "`b${§}`", "[/a/.test(§)]"]
+  const forms = ["(§ + §)", "(§ / §)", "[§ ? § : §]", "[§].at(§)", "[§].join(§)", "`a${§}`", "`b${§}`", "[/a/.test(§)]"]
   const draw = (depth: number): string =>
     depth === 0
       ? dice.oneOf("K", "C", "1", "'a'", "'//'")
@@ -73,6 +82,14 @@ it.each(["n++", "list.push(k)", "record[k] = 1", "set.add(k)"])("a copy throws a
   const copy = frozenCopyOf(fn)
   expect(copy).toBeTypeOf("function")
   expect(() => copy!(3)).toThrow(TypeError)
+})
+
+it("a stored fingerprint stays the same, also with another version of the parser", () => {
+  const source =
+    "({ team, id = 0 }) => { for (const one of [...vips]) if (one?.test(team)) return `v${-id}`; return { team } }"
+  expect(of(`const vips = [/^a/i]; return ${source}`)).toBe(
+    "2a26f2f648c6d43efb5afc0a5d4aaedbd460dc501965328941c6243b44773175",
+  )
 })
 
 it("a function of another module counts, and no global is left behind", () => {

@@ -221,6 +221,28 @@ inCluster("such a change allows no direct call to an actor of another partition"
   expect(String(yield* Effect.exit(member.Poke({ next: fourth })))).toContain("has changed since the node started")
 }, { partitions: 2, services: [members] })
 
+inCluster("a new type whose partition key is refused holds up no other new type", function* () {
+  const cache: Record<string, string> = { vip: first }
+  const [Fine, Caching, Local] = [undefined, (key: string) => cache[key] ??= key, () => Deno.pid].map((
+    partitionKey,
+    at,
+  ) =>
+    Actor.make(`New${at}`, {
+      key: Schema.String,
+      rpcs: RpcGroup.make(Rpc.make("Ping")),
+      ...partitionKey && { partitionKey },
+    })
+  )
+  yield* deployAll(
+    accounts(),
+    ...[Fine!, Caching!, Local!].map((one) => Actor.implement(one, { handlers: { Ping: () => Effect.void } })),
+  )
+  yield* (yield* Fine!.client)(first).Ping()
+  for (const refused of [Caching!, Local!]) {
+    expect((yield* Effect.flip((yield* refused.client)(first).Ping())).message).toContain("could change unnoticed")
+  }
+}, { partitions: 2 })
+
 const seats = new Map([["vip", 0]])
 
 inCluster("actors whose partition key fills its own table do not split", function* () {

@@ -86,7 +86,6 @@ export const rooms: ReadonlyArray<Room> = [
     "role",
     "model",
     "encodings",
-    "closures",
   ], {
     pure: true,
   }),
@@ -102,7 +101,7 @@ export const rooms: ReadonlyArray<Room> = [
   room("replicated/server", ["replicated/replica", "replicated/wire", ...contracts]),
   room("replicated", wings),
   room("atom", ["replicated/client", "model"]),
-  room("services", [...services, ...protocols]),
+  room("services", [...services, ...protocols, "encodings", "closures"]),
   room("actors", ["effect", ...services, "runtime", "model"]),
   room("root entry", ["actors", ...services, ...contracts], { files: /^src\/mod\.ts$/ }),
   room("manifest", [], { files: /^package\.json$/ }),

@@ -21,6 +21,7 @@ import { isOfManyLeaders } from "../../serve/backup/format.ts"
 import { read } from "../../serve/backup/Reader.ts"
 import * as Protocols from "../../serve/protocols.ts"
 import * as Services from "../../serve/services.ts"
+import { pinPartitionKeys } from "../../services/partitions/fingerprint.ts"
 import { PartitionsServer } from "../../services/partitions/service.ts"
 import { RocksEngine } from "../../storage/rows/RocksEngine.ts"
 import { Stores } from "../../storage/rows/Store.ts"
@@ -158,11 +159,12 @@ export const open: (
 )
 
 /** The services with which this program reads a backup. That may be of a partition even if the program has no actors. */
-export const ownProgram = Extensions.use(({ services }) =>
-  Effect.fromResult(
+export const ownProgram = Extensions.use(({ services }) => {
+  pinPartitionKeys(services)
+  return Effect.fromResult(
     compileAll({ id: NodeId.make("offline"), services: [...Services.including(services), PartitionsServer] }),
   )
-)
+})
 
 /** A store of rows that ends with the scope, with the checkpoint of a copied directory. Its own is made when it is used. */
 export const temporaryStores: (rows?: Backup["rows"]) => Effect.Effect<Stores, string, Scope.Scope> = Effect.fnUntraced(

@@ -7,6 +7,7 @@
  * @module
  */
 // deno-lint-ignore-file verbatim-module-syntax
+import * as _Acorn from "acorn"
 import * as _Crc32 from "crc-32"
 import * as _Crc32c from "crc-32/crc32c.js"
 import * as _Sse from "effect/encoding/Sse"

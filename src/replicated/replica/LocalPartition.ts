@@ -7,7 +7,6 @@ import { Effect, Queue, Result, type Scope, Stream } from "effect"
 import { violated } from "../../internal/invariant.ts"
 import type { Range } from "../../model/Partition.ts"
 import type { Obstacle } from "../machine/Obstacle.ts"
-import { fingerprintOf, frozenCopyOf } from "../machine/partitions/fingerprint.ts"
 import { misplacementOf, type Ownership, starting } from "../machine/partitions/Ownership.ts"
 import { Transfer } from "../machine/partitions/Transfer.ts"
 import type { InstalledState } from "../machine/InstalledState.ts"
@@ -29,11 +28,6 @@ export class LocalPartition {
     this.onRangeChange = onRangeChange
     this.onChecked = onChecked
     machine.unchecked = starting
-    // A table that the program fills later must still be empty when the fingerprints are taken.
-    for (const { service: { placement } } of machine.services.values()) {
-      const copy = placement?.partitionKey && frozenCopyOf(placement.partitionKey)
-      if (copy !== undefined) placement?.pin(copy)
-    }
     this.told = this.ownership
   }
 
@@ -75,15 +69,15 @@ export class LocalPartition {
     return all.length === 0 ? undefined : all.join("; and ")
   }
 
-  /** Where this program puts some keys of each type of actor. */
+  /** Where this program puts some keys of each type of actor that it can place. */
   sample(): Samples {
     return this.machine.services.values().flatMap(({ service: { name, placement } }) => {
-      if (placement === undefined) return []
+      if (placement === undefined || Result.isFailure(placement.fingerprint())) return []
       const keys = placement.sampleKeys(this.machine.records.get(name)?.data.stored)
       return [{
         service: name,
         source: placement.partitionKey?.toString(),
-        fingerprint: placement.partitionKey && Result.getOrThrow(fingerprintOf(placement.partitionKey)),
+        fingerprint: Result.getOrThrow(placement.fingerprint()),
         keys: keys.map((key) => [key, placement.bucketOfKey(key)] as const),
       }]
     }).toArray()

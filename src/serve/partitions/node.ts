@@ -3,5 +3,6 @@
  *
  * @module
  */
+export { pinPartitionKeys } from "../../services/partitions/fingerprint.ts"
 export { PartitionsServer } from "../../services/partitions/service.ts"
 export { run } from "./leader.ts"

@@ -4,10 +4,10 @@
  * @module
  */
 import { Array as Arr, Effect, Equal, Option, Redacted, Stream, Struct } from "effect"
-import { Sha256 } from "../../internal/hashes.ts"
 import { merge, ownerOf, type Partition } from "../../model/Partition.ts"
 import type { Credentials, Incoming } from "../../replicated/wire/partitions.ts"
 import { Partitions } from "../../services/partitions/contract.ts"
+import { digestOf } from "../../services/partitions/fingerprint.ts"
 import type { MembersService } from "../membership/Members.ts"
 import type { Settings } from "../settings/settings.ts"
 import { clientAt, type Duty, persist } from "./duty.ts"
@@ -69,13 +69,9 @@ export const checkAtStart = Effect.fnUntraced(function* (duty: Duty, members: Me
   yield* checkNotReplaced(duty, members.identity().id)
 })
 
-const digestOf = (setting: Redacted.Redacted): string => {
-  const hash = new Sha256()
-  hash.add(Redacted.value(setting).trim())
-  return hash.hex().slice(0, 3)
-}
+const shortDigestOf = (setting: Redacted.Redacted): string => digestOf(Redacted.value(setting).trim()).slice(0, 3)
 
 export const credentialsOf = ({ secret, token }: Settings): Credentials => ({
-  secret: digestOf(secret),
-  token: Option.isSome(token) ? digestOf(token.value) : "",
+  secret: shortDigestOf(secret),
+  token: Option.isSome(token) ? shortDigestOf(token.value) : "",
 })

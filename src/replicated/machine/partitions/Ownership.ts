@@ -9,7 +9,6 @@ import * as Wire from "../../wire/partitions.ts"
 import type { Obstacle } from "../Obstacle.ts"
 import type { Compiled, Procedure } from "../Procedure.ts"
 import type { OwnPartition } from "../Service.ts"
-import { fingerprintOf } from "./fingerprint.ts"
 
 /** A call, a query or a watch. */
 export interface Asked {
@@ -35,7 +34,7 @@ export const misplacementOf = (
   { name, placement }: Pick<Compiled, "name" | "placement">,
   samples: Wire.Samples,
 ): string | undefined => {
-  const fingerprint = placement?.partitionKey && fingerprintOf(placement.partitionKey)
+  const fingerprint = placement?.fingerprint()
   if (fingerprint?._tag === "Failure") {
     return `the partitionKey of "${name}" could change unnoticed, because ${fingerprint.failure}. With several partitions, ` +
       "it may use only constants of plain data, and small functions of your own"

@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { Context, type Schema } from "effect"
+import { Context, type Result, type Schema } from "effect"
 import type * as Rpc from "effect/rpc/Rpc"
 import type { Key } from "../../../model/table/Key.ts"
 import type { Stored } from "../../../model/table/Rows.ts"
@@ -19,6 +19,12 @@ export const BucketOf: Context.Reference<BucketOf | undefined> = Context.Referen
   { defaultValue: () => undefined },
 )
 
+/** A frozen copy of a partition key. It throws where the original would change what it uses. */
+export interface Pinned {
+  readonly copy: (key: unknown) => unknown
+  readonly fingerprint: string
+}
+
 /** All data of such a service must be rows of tables. */
 export interface Placement {
   /** It also answers for tables that only other versions have. */
@@ -27,8 +33,10 @@ export interface Placement {
   readonly bucketOfKey: (key: string) => number
   /** The function that gives partition keys, if there is one. */
   readonly partitionKey: object | undefined
-  /** From now on, buckets follow from this copy of that function. */
-  readonly pin: (copy: (key: unknown) => unknown) => void
+  /** From now on, buckets follow from this copy of that function, if there is one. */
+  readonly pin: (pinned: Result.Result<Pinned, string>) => void
+  /** The fingerprint of the pinned function, or why it cannot be trusted. */
+  readonly fingerprint: () => Result.Result<string | undefined, string>
   /** Why the function no longer leads to the bucket of this key; `undefined` if it does. */
   readonly driftOf: (key: string) => string | undefined
   /** Some keys of this state, and some made-up ones. */

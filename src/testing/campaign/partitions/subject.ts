@@ -14,6 +14,7 @@ import { Machine } from "../../../replicated/replica/core.ts"
 import { HeapShare } from "../../../serve/limits.ts"
 import { builtIn } from "../../../serve/protocols.ts"
 import { builtIn as builtInServices } from "../../../serve/services.ts"
+import { pinPartitionKeys } from "../../../services/partitions/fingerprint.ts"
 import * as Site from "../../cluster/Site.ts"
 import { Dice } from "../../faults/Dice.ts"
 import type { Knobs } from "../../simulation/Knobs.ts"
@@ -198,7 +199,9 @@ export const onPartitions = (subjects: ReadonlyArray<Subject>): Subject => {
   const actors = subjects.flatMap(({ tested }) => tested && placementOf(tested.service) ? [tested] : [])
   const drawSuite = Effect.gen(function* () {
     const program = { ...yield* ProgramUnderTest, obstacle: "only days of one cluster run such code" }
-    const refusals = [...program.services, ...actors.map(({ service }) => service)]
+    const all = [...program.services, ...actors.map(({ service }) => service)]
+    pinPartitionKeys(all)
+    const refusals = all
       .flatMap((service) => misplacementOf({ name: service.name, placement: placementOf(service) }, []) ?? [])
     if (actors.length === 0 || refusals.length > 0) {
       const alone = suiteOf(CanaryServer, undefined, program)

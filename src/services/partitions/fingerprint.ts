@@ -1,0 +1,144 @@
+/**
+ * Tells whether two programs have the same partition key. Samples would miss a special case for one key, so this covers the
+ * function's code, and the helpers and constants that it uses. The program could still change those, so nodes place actors with
+ * a frozen copy of just what the fingerprint covers.
+ *
+ * @module
+ */
+import { Iterable, Record, Result } from "effect"
+import { memoize } from "effect/Function"
+import { closureOf, withConstants } from "../../internal/closure.ts"
+import { Sha256 } from "../../internal/hashes.ts"
+import { violated } from "../../internal/invariant.ts"
+import { messageOf } from "../../internal/messageOf.ts"
+import { type Pinned, placementOf } from "../../replicated/machine/partitions/Placement.ts"
+import type { AnyContract } from "../../replicated/machine/Service.ts"
+import { Outline } from "./outline.ts"
+
+/** The globals that are the same in every process. */
+const standard =
+  /^(Array|BigInt|Boolean|\w*Error|Infinity|JSON|Map|Math|NaN|Number|Object|RegExp|Set|String|TextEncoder|URL|(de|en)codeURI\w*|isFinite|isNaN|parseFloat|parseInt|undefined)$/
+
+/** More would be a library, whose next version nobody could deploy. */
+const maxFunctions = 16
+
+const isPlain = (value: unknown): value is Readonly<Record<string, unknown>> =>
+  typeof value === "object" && value !== null && [null, Object.prototype].includes(Object.getPrototypeOf(value))
+
+/** Of a module or a configuration, only the members count that the code names. */
+const usedOf = (value: unknown, members: ReadonlySet<string | null>): unknown => {
+  if (!isPlain(value)) return value
+  const own = [...members].filter((one) => one !== null).filter((one) => Object.hasOwn(value, one))
+  return own.length === members.size ? Record.fromIterableWith(own, (one) => [one, value[one]]) : value
+}
+
+const isCollection = (value: unknown): value is Iterable<unknown> =>
+  Array.isArray(value) || value instanceof Map || value instanceof Set
+
+const isUnfilled = (value: unknown): boolean =>
+  isPlain(value) ? Record.isEmptyRecord(value) : isCollection(value) && Iterable.isEmpty(value)
+
+type Callable = (...args: Array<unknown>) => unknown
+
+/** A value as JSON, and a copy of it that nothing can change. */
+interface Captured<A = unknown> {
+  readonly json: unknown
+  readonly copy: A
+}
+
+/** The functions that were met, with their copies once those are complete. */
+type Seen = Map<object, Callable | undefined>
+
+/** The globals and other outer variables of a function, with their numbers in its outline. Throws if one is no constant. */
+const surroundingsOf = (fn: object, { isClosed, variables }: Outline) => {
+  const { globals, values } = isClosed
+    ? { globals: new Array<string>(), values: new Map<string, unknown>() }
+    : closureOf(fn)
+  const unstable = globals.find((global) => !standard.test(global))
+  if (unstable !== undefined) throw new Error(`it uses "${unstable}"`)
+  const constants = [...variables].flatMap(([name, members], number) => {
+    if (isUnfilled(values.get(name))) {
+      throw new Error(`it uses "${name}", which is empty at the start, and so no constant`)
+    }
+    return values.has(name) ? [{ name, number, value: usedOf(values.get(name), members) }] : []
+  })
+  return { constants, globals: Array.from(variables.keys(), (name) => globals.includes(name) ? name : null) }
+}
+
+const captureFunction = (fn: object, name: string, seen: Seen): Captured<Callable> => {
+  const forward: Callable = (...args) => (seen.get(fn) ?? violated(`${name} has no copy`))(...args)
+  if (seen.has(fn)) return { json: [...seen.keys()].indexOf(fn), copy: Object.freeze(forward) }
+  const prefix = seen.size === 0 ? "" : `${name} > `
+  if (seen.set(fn, undefined).size > maxFunctions) throw new Error(`it uses more than ${maxFunctions} functions`)
+  if (/\[native code\]|^\[/.test(String(fn))) throw new Error(`it uses "${name}", which has no source`)
+  const outline = new Outline(String(fn))
+  if (outline.unstable !== undefined) throw new Error(`it uses "${outline.unstable}" in ${name}`)
+  const { constants, globals } = surroundingsOf(fn, outline)
+  const used = constants.map((one) => ({ ...one, ...capture(one.value, prefix + one.name, seen) }))
+  const copy = withConstants(fn, new Map(used.map(({ copy, name }) => [name, copy])))
+  seen.set(fn, copy)
+  return { json: [outline.text, globals, used.map(({ json, number }) => [number, json])], copy }
+}
+
+/** `Object.freeze` does not stop these methods of a Map or a Set. */
+const withoutWrites = {
+  add: undefined,
+  clear: undefined,
+  delete: undefined,
+  set: undefined,
+  getOrInsert: undefined,
+  getOrInsertComputed: undefined,
+}
+
+/** A collection or a record like this one, with other items or entries. */
+const refilled = (like: object, items: ReadonlyArray<unknown>): object => {
+  if (Array.isArray(like)) return items
+  if (like instanceof Set) return Object.assign(new Set(items), withoutWrites)
+  const entries = items.filter(Array.isArray).map(([key, value]) => [key, value] as const)
+  return like instanceof Map
+    ? Object.assign(new Map(entries), withoutWrites)
+    : Object.setPrototypeOf(Object.fromEntries(entries), Object.getPrototypeOf(like))
+}
+
+/** Throws if the value could change without showing in its JSON. */
+const capture = (value: unknown, name: string, seen: Seen): Captured => {
+  if (typeof value === "function") return captureFunction(value, name, seen)
+  if (value instanceof RegExp && (value.global || value.sticky)) {
+    throw new Error(`it uses "${name}", which remembers its last match unless you write it within the function`)
+  }
+  if (typeof value !== "object" || value === null || value instanceof RegExp) {
+    return { json: `${typeof value} ${String(value)}`, copy: value }
+  }
+  const parts = isPlain(value) ? Object.entries(value) : value
+  if (!isCollection(parts)) throw new Error(`it uses "${name}", which is not plain data`)
+  const items = Array.from(parts, (item) => capture(item, name, seen))
+  const kind = isPlain(value) ? "Object" : parts.constructor.name
+  return {
+    json: [kind, ...items.map(({ json }) => json)],
+    copy: Object.freeze(refilled(value, items.map(({ copy }) => copy))),
+  }
+}
+
+/** A function as it was when this was first asked, or why it has no fingerprint. */
+export const pinnedOf: (fn: object) => Result.Result<Pinned, string> = memoize((fn: object) =>
+  Result.try({
+    try: () => {
+      const { copy, json } = captureFunction(fn, "partitionKey", new Map())
+      return { copy, fingerprint: digestOf(JSON.stringify(json)) }
+    },
+    catch: messageOf,
+  })
+)
+
+export const digestOf = (text: string): string => {
+  const hash = new Sha256()
+  hash.add(text)
+  return hash.hex()
+}
+
+/** Call it before these services run, so that a table which they fill is still empty. */
+export const pinPartitionKeys = (services: ReadonlyArray<AnyContract>): void => {
+  for (const placement of services.map(placementOf)) {
+    if (placement?.partitionKey !== undefined) placement.pin(pinnedOf(placement.partitionKey))
+  }
+}

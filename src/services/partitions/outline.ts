@@ -1,0 +1,71 @@
+/**
+ * The code of a function, without what compilers change: the names of variables, the layout, quotes and needless parentheses.
+ *
+ * @module
+ */
+import { type AnyNode, parseExpressionAt } from "acorn"
+import { Predicate, Result } from "effect"
+
+/** The members that depend on chance, or on the machine. */
+const unstableMember = /^(random|toLocale\w*|localeCompare)$/
+
+/** A method is valid only within an object. */
+const parse = (source: string): AnyNode => {
+  const options = { ecmaVersion: "latest", allowImportExportEverywhere: true } as const
+  const asMethod = () => parseExpressionAt(`({${source}})`, 0, options)
+  return Result.getOrElse(Result.try(() => parseExpressionAt(`(${source})`, 0, options)), asMethod)
+}
+
+const isNode = (value: unknown): value is AnyNode => Predicate.hasProperty(value, "type") && "start" in value
+
+export class Outline {
+  /** The variables in the order of their first use, each with the members that the code names. `null` stands for any other use. */
+  readonly variables = new Map<string, Set<string | null>>()
+  /** Its syntax tree as JSON, with the variables numbered. */
+  readonly text: string
+  /** Something in it that depends on a receiver, on chance, or on the machine. */
+  unstable: string | undefined
+  /** Whether it names nothing but its parameters, as most do. */
+  readonly isClosed: boolean
+
+  constructor(source: string) {
+    const tree = parse(source)
+    const head = tree.type === "ArrowFunctionExpression" ? this.textOf(tree.params) : ""
+    const { size } = this.variables
+    this.text = this.textOf(tree)
+    this.isClosed = size === this.variables.size && !/"AssignmentPattern"|"computed"/.test(head)
+  }
+
+  private textOf(part: unknown): string {
+    return JSON.stringify(part, (_, value) => isNode(value) ? this.formOf(value) : value)
+  }
+
+  private use(name: string, member: string | null): number {
+    this.variables.set(name, new Set(this.variables.get(name)).add(member))
+    return [...this.variables.keys()].indexOf(name)
+  }
+
+  private formOf(node: AnyNode): unknown {
+    if (node.type === "Identifier") return { variable: this.use(node.name, null) }
+    if (node.type === "Literal") return `${typeof node.value} ${node.value}`
+    if (node.type === "ThisExpression") this.unstable = "this"
+    if (node.type === "MetaProperty" || node.type === "ImportExpression") this.unstable = "import"
+    if (node.type === "MemberExpression" && !node.computed && node.property.type === "Identifier") {
+      const { object, optional, property: { name } } = node
+      if (unstableMember.test(name)) this.unstable = `.${name}`
+      return { object: object.type === "Identifier" ? this.use(object.name, name) : object, name, optional }
+    }
+    if ("key" in node && "computed" in node && !node.computed && node.key.type === "Identifier") {
+      return fieldsOf({ ...node, key: `string ${node.key.name}` })
+    }
+    if (node.type !== "ArrowFunctionExpression") return fieldsOf(node)
+    const [first, second] = node.body.type === "BlockStatement" ? node.body.body : []
+    const body = first?.type === "ReturnStatement" && second === undefined ? first.argument : node.body
+    return fieldsOf({ ...node, body, expression: false })
+  }
+}
+
+/** Fingerprints are stored. So neither the order of fields counts, nor an unset one that a later parser adds. */
+const fieldsOf = (node: object): unknown =>
+  Object.entries(node).filter(([name, value]) => value && !["start", "end", "shorthand"].includes(name))
+    .sort(([a], [b]) => a < b ? -1 : 1)
