@@ -84,6 +84,6 @@ export const withConstants = (
   constants: ReadonlyMap<string, unknown>,
 ): (...args: Array<unknown>) => unknown => {
   const head = `"use strict"; const [${[...constants.keys()].join()}] = arguments`
-  const copyOf = (code: string) => Object.freeze(new Function(`${head}; return ${code}`)(...constants.values()))
+  const copyOf = (code: string) => new Function(`${head}; return ${code}`)(...constants.values())
   return Result.getOrElse(Result.try(() => copyOf(`(${fn})`)), () => copyOf(`Object.values({${fn}})[0]`))
 }

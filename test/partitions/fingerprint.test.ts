@@ -18,6 +18,9 @@ it.each([
   ["const c = { n: 4, port: 1 }; return (k) => k % c.n", "const c = { n: 4, port: 2 }; return (k) => k % c.n"],
   ["const k = 1, other = () => k; return (k) => k", "const k = 2, other = () => k; return (k) => k"],
   ["return (k) => k * 2 + 1", "return (k) => { return (k * 2) + 1; }"],
+  ["return (k) => k.a && (k.b && k.c)", "return (k) => k.a && k.b && k.c"],
+  ["return (k) => (k?.[0])?.trim()", "return (k) => k?.[0]?.trim()"],
+  ["return (k) => { const a = k; if (a) return 1 }", "return (k) => { const a = k; if (a) { return 1 } }"],
   ["return ({ id }) => id % 1_000", "return ({ id: n }) => n % 1e3"],
   ["return (k) => ({ a: 'import' })[k]", "return (k) => ({ 'a': 'import' })[k]"],
   ["return { key(k) { return k } }.key", "return { key(id) { return id; } }.key"],
@@ -31,6 +34,8 @@ it.each([
   ["return (k) => /^§/.test(k) ? 0 : k", "eu", "us"],
   ["return (k) => ({ §: 0 })[k] ?? k", "eu", "us"],
   ["return (k) => § && k.c ? 0 : k", "(k.a || k.b)", "k.a || k.b"],
+  ["return (k) => §.b", "(k?.a)", "k?.a"],
+  ["const a = { n: 1 }, all = [§]; return (k) => all[k] === a", "a", "{ n: 1 }"],
   ["return (k) => k.slice(§)", "1, -1", "1 -1"],
   ["return (k) => { if (k.vip) § k = 0; return k }", ";", ""],
   ["return (k) => k § 7 ? 0 : k", "<", "<="],
@@ -82,6 +87,19 @@ it.each(["n++", "list.push(k)", "record[k] = 1", "set.add(k)"])("a copy throws a
   const copy = frozenCopyOf(fn)
   expect(copy).toBeTypeOf("function")
   expect(() => copy!(3)).toThrow(TypeError)
+})
+
+it.each(["{ n: 1 }", "() => 1"])("a copy keeps the identity of %s", (value) => {
+  const copy = frozenCopyOf(
+    new Function(`const one = ${value}, all = [one, ${value}]; return (k) => all[k] === one`)(),
+  )!
+  expect([copy(0), copy(1)]).toEqual([true, false])
+})
+
+it("a copy cannot see the name of a helper, which may change", () => {
+  const resultWith = (name: string) =>
+    frozenCopyOf(new Function(`function ${name}() {}; const all = [${name}]; return (k) => all[k].name + all[k]`)())!(0)
+  expect(resultWith("eu")).toBe(resultWith("europe"))
 })
 
 it("a stored fingerprint stays the same, also with another version of the parser", () => {

@@ -5,11 +5,10 @@
  *
  * @module
  */
-import { Iterable, Record, Result } from "effect"
+import { Iterable, Predicate, Record, Result } from "effect"
 import { memoize } from "effect/Function"
 import { closureOf, withConstants } from "../../internal/closure.ts"
 import { Sha256 } from "../../internal/hashes.ts"
-import { violated } from "../../internal/invariant.ts"
 import { messageOf } from "../../internal/messageOf.ts"
 import { type Pinned, placementOf } from "../../replicated/machine/partitions/Placement.ts"
 import type { AnyContract } from "../../replicated/machine/Service.ts"
@@ -46,8 +45,13 @@ interface Captured<A = unknown> {
   readonly copy: A
 }
 
-/** The functions that were met, with their copies once those are complete. */
-type Seen = Map<object, Callable | undefined>
+/** The functions and objects that were met. Each has one copy, since code may compare them. */
+type Seen = Map<object, Captured>
+
+const remember = <A>(seen: Seen, value: object, copy: A): A => {
+  seen.set(value, { json: seen.size, copy: Object.freeze(copy) })
+  return copy
+}
 
 /** The globals and other outer variables of a function, with their numbers in its outline. Throws if one is no constant. */
 const surroundingsOf = (fn: object, { isClosed, variables }: Outline) => {
@@ -66,17 +70,22 @@ const surroundingsOf = (fn: object, { isClosed, variables }: Outline) => {
 }
 
 const captureFunction = (fn: object, name: string, seen: Seen): Captured<Callable> => {
-  const forward: Callable = (...args) => (seen.get(fn) ?? violated(`${name} has no copy`))(...args)
-  if (seen.has(fn)) return { json: [...seen.keys()].indexOf(fn), copy: Object.freeze(forward) }
   const prefix = seen.size === 0 ? "" : `${name} > `
-  if (seen.set(fn, undefined).size > maxFunctions) throw new Error(`it uses more than ${maxFunctions} functions`)
+  // This stands for a function that calls itself, too. It hides the name and the source, which may change.
+  const copy = remember<Callable>(
+    seen,
+    fn,
+    Object.assign((...args: Array<unknown>) => inner(...args), { toString: () => "" }),
+  )
+  if ([...seen.keys()].filter(Predicate.isFunction).length > maxFunctions) {
+    throw new Error(`it uses more than ${maxFunctions} functions`)
+  }
   if (/\[native code\]|^\[/.test(String(fn))) throw new Error(`it uses "${name}", which has no source`)
   const outline = new Outline(String(fn))
   if (outline.unstable !== undefined) throw new Error(`it uses "${outline.unstable}" in ${name}`)
   const { constants, globals } = surroundingsOf(fn, outline)
   const used = constants.map((one) => ({ ...one, ...capture(one.value, prefix + one.name, seen) }))
-  const copy = withConstants(fn, new Map(used.map(({ copy, name }) => [name, copy])))
-  seen.set(fn, copy)
+  const inner: Callable = withConstants(fn, new Map(used.map(({ copy, name }) => [name, copy])))
   return { json: [outline.text, globals, used.map(({ json, number }) => [number, json])], copy }
 }
 
@@ -102,6 +111,8 @@ const refilled = (like: object, items: ReadonlyArray<unknown>): object => {
 
 /** Throws if the value could change without showing in its JSON. */
 const capture = (value: unknown, name: string, seen: Seen): Captured => {
+  const known = Predicate.isObjectKeyword(value) ? seen.get(value) : undefined
+  if (known !== undefined) return known
   if (typeof value === "function") return captureFunction(value, name, seen)
   if (value instanceof RegExp && (value.global || value.sticky)) {
     throw new Error(`it uses "${name}", which remembers its last match unless you write it within the function`)
@@ -115,7 +126,7 @@ const capture = (value: unknown, name: string, seen: Seen): Captured => {
   const kind = isPlain(value) ? "Object" : parts.constructor.name
   return {
     json: [kind, ...items.map(({ json }) => json)],
-    copy: Object.freeze(refilled(value, items.map(({ copy }) => copy))),
+    copy: remember(seen, value, refilled(value, items.map(({ copy }) => copy))),
   }
 }
 

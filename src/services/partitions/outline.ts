@@ -18,6 +18,35 @@ const parse = (source: string): AnyNode => {
 
 const isNode = (value: unknown): value is AnyNode => Predicate.hasProperty(value, "type") && "start" in value
 
+/** Picks one of several spellings that mean the same. */
+const simplified = (node: AnyNode): AnyNode => {
+  switch (node.type) {
+    case "ArrowFunctionExpression": {
+      const body = simplified(node.body)
+      return body.type === "ReturnStatement" && body.argument
+        ? { ...node, body: body.argument, expression: true }
+        : node
+    }
+    case "BlockStatement": {
+      const [first, second] = node.body
+      return first === undefined || second !== undefined || first.type.endsWith("Declaration")
+        ? node
+        : simplified(first)
+    }
+    case "LogicalExpression": {
+      const { operator, right } = node
+      const isNested = right.type === "LogicalExpression" && right.operator === operator
+      return isNested ? simplified({ ...right, left: { ...node, right: right.left } }) : node
+    }
+    case "MemberExpression":
+      return node.optional && node.object.type === "ChainExpression"
+        ? { ...node, object: node.object.expression }
+        : node
+    default:
+      return node
+  }
+}
+
 export class Outline {
   /** The variables in the order of their first use, each with the members that the code names. `null` stands for any other use. */
   readonly variables = new Map<string, Set<string | null>>()
@@ -37,7 +66,7 @@ export class Outline {
   }
 
   private textOf(part: unknown): string {
-    return JSON.stringify(part, (_, value) => isNode(value) ? this.formOf(value) : value)
+    return JSON.stringify(part, (_, value) => isNode(value) ? this.formOf(simplified(value)) : value)
   }
 
   private use(name: string, member: string | null): number {
@@ -58,10 +87,7 @@ export class Outline {
     if ("key" in node && "computed" in node && !node.computed && node.key.type === "Identifier") {
       return fieldsOf({ ...node, key: `string ${node.key.name}` })
     }
-    if (node.type !== "ArrowFunctionExpression") return fieldsOf(node)
-    const [first, second] = node.body.type === "BlockStatement" ? node.body.body : []
-    const body = first?.type === "ReturnStatement" && second === undefined ? first.argument : node.body
-    return fieldsOf({ ...node, body, expression: false })
+    return fieldsOf(node)
   }
 }
 
