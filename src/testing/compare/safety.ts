@@ -51,5 +51,5 @@ const judge = (protocol: AnyProtocol): Pick<Safety, "verdict" | "reason"> => {
 export const safetyOf = (protocol: AnyProtocol): Safety => ({
   protocol: protocol.name,
   ...judge(protocol),
-  commands: ["explore", "simulate"].map((tool) => `synod ${tool} --protocol ${shellWord(protocol.name)}`),
+  commands: [`synod check --protocol ${shellWord(protocol.name)}`],
 })

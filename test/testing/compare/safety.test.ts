@@ -41,7 +41,7 @@ it.effect("text and page mark every mention, and the JSON has the verdicts besid
       const words = shown.replace(/\s+/g, " ")
       expect(words.match(/.{0,30}(?<!--protocol )(hasty(?! (\[|is )unsafe)|bold(?! (\[|is )unchecked))/g)).toBeNull()
       expect(words).toContain("bold [unchecked] loses to hasty [unsafe]")
-      expect(words).toMatch(/can choose, so a leader may miss what was chosen.*synod explore --protocol hasty/)
+      expect(words).toMatch(/can choose, so a leader may miss what was chosen.*synod check --protocol hasty/)
       expect(words).not.toContain("multi-paxos [")
     }
     const { safety, sections } = JSON.parse(Compare.json(comparison)).suites[0].report
