@@ -59,7 +59,7 @@ export interface RowStore {
   checkpoint(name: string): Effect.Effect<Attachment, Error>
   /** Gives back some space of removed texts, once earlier checkpoints are gone; `undefined` if that would not pay. */
   reclaim(): Effect.Effect<void, Error> | undefined
-  /** Drops everything but its checkpoints. */
+  /** Drops everything but its checkpoints, once each effect of `checkpoint` and `reclaim` has run. */
   close(): void
 }
 

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Effect, Schema } from "effect"
+import { Effect, Result, Schema } from "effect"
 import { crc32 } from "../../internal/hashes.ts"
 import { invariant } from "../../internal/invariant.ts"
 import { knobs } from "../../internal/knobs.ts"
@@ -268,12 +268,11 @@ export class Store implements RowStore {
     this.cachedLength = 0
   }
 
+  /** Keeps the store open from now on, since a snapshot may replace it before a forked fiber begins the work. */
   private using<A>(work: Effect.Effect<A, Error>): Effect.Effect<A, Error> {
-    return Effect.acquireUseRelease(
-      Effect.sync(() => this.guarded(() => this.users++)),
-      () => Effect.mapError(work, (error) => this.failure ??= error),
-      () => Effect.sync(() => this.leave()),
-    )
+    const taken = Result.try(() => this.guarded(() => this.users++))
+    if (Result.isFailure(taken)) return Effect.die(taken.failure)
+    return Effect.ensuring(Effect.mapError(work, (error) => this.failure ??= error), Effect.sync(() => this.leave()))
   }
 
   private leave(): void {

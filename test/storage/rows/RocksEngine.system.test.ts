@@ -180,3 +180,15 @@ it.live.each([1000, 3000])(
       expect(pairsOf(store)).toHaveLength(1000)
     }),
 )
+
+it.live("work that was asked for before the store closed may begin afterwards", () =>
+  Effect.gen(function* () {
+    const stores = new Stores((yield* newDisk).engine)
+    const store = filled(stores.open(), 1000)
+    keys.forEach((key, at) => at % 10 > 0 && set(store, key))
+    const work = [store.reclaim()!, store.checkpoint("a")]
+    store.close()
+    yield* Effect.all(work)
+    expect(pairsOf(stores.open("a"))).toHaveLength(1000)
+    expect(() => pairsOf(store)).toThrow("closed")
+  }))
