@@ -1,5 +1,6 @@
 /** Live queries behind middleware. */
 import { expect } from "@effect/vitest"
+import { Live } from "@synod/synod"
 import { Effect, Fiber, Layer, Stream } from "effect"
 import { world } from "../fixture.ts"
 import { as, Auth, Caller, clientOn, definition, Denied, Till } from "../gate/till.ts"
@@ -73,6 +74,22 @@ world("a write is shown although it came while middleware held the first answer"
       yield* Effect.andThen(Effect.delay(pay, 50), Effect.sleep("1 second"))
       expect(seen).toEqual(["0, x", "1, x"])
     }).pipe(Effect.provide(yield* clientOn(log, slow)))
+  }))
+
+world("a stream of several queries waits for the one that is left behind", (log) =>
+  Effect.gen(function* () {
+    let hangs = false
+    const till = asking((header) => hangs && header.endsWith("bob") ? Effect.never : Effect.succeed("x"))
+    yield* Effect.gen(function* () {
+      const totalOf = (name: string) => Till.live.Total(undefined, as(name))
+      const both = yield* collect(Live.all({ bob: totalOf("bob"), ann: totalOf("ann") }))
+      yield* Effect.sleep(50)
+      hangs = true
+      yield* Effect.andThen(pay, Effect.sleep("8 seconds"))
+      hangs = false
+      yield* Effect.sleep("8 seconds")
+      expect(both).toEqual([{ bob: "0, x", ann: "0, x" }, { bob: "1, x", ann: "1, x" }])
+    }).pipe(Effect.provide(yield* clientOn(log, till)))
   }))
 
 world("middleware that hangs for one query holds up the others only for a while", (log) =>

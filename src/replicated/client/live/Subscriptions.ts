@@ -36,13 +36,15 @@ export interface Owner {
   readonly fail: (error: QueryError) => void
 }
 
-/** A live query. Only this file looks inside. */
+/** A live query. Only this file changes it. */
 export interface Query {
   readonly procedure: Procedure
   readonly owner: Owner
   attempt?: Attempt | undefined
   /** The JSON of the answer on display. */
   shown?: string
+  /** Whether the others have gone on without it, so that its answer is of an earlier moment. */
+  isBehind?: boolean
 }
 
 /** One request for a query, and what its node has said since. */
@@ -291,6 +293,7 @@ export class Subscriptions {
     if (this.missing.size === 0 || this.held.size === 0) this.endHold()
     else {
       this.cancelHold ??= this.after(maxHoldMs, () => {
+        for (const query of this.missing) query.isBehind = true
         this.missing.clear()
         this.proceed()
       })
@@ -311,7 +314,9 @@ export class Subscriptions {
   private show(answers: ReadonlyArray<readonly [Query, Exit]>): void {
     const changed = answers.filter(([query, exit]) => query.shown !== (query.shown = jsonOfExit(exit)))
     for (const [{ owner }, exit] of changed) owner.show(exit)
-    for (const [{ owner }] of changed) owner.wake()
+    const back = answers.filter(([{ isBehind }]) => isBehind)
+    for (const [query] of back) query.isBehind = false
+    for (const [{ owner }] of changed.concat(back)) owner.wake()
   }
 
   // Barriers.

@@ -44,7 +44,7 @@ class View implements OpenStream {
     for (const query of replaced) this.subscriptions.remove(query)
   }
 
-  /** Waits until all queries have an answer, and one of those is new. */
+  /** Waits until all queries have an answer of one moment, and one of those is new. */
   readonly read: Effect.Effect<readonly [ReadonlyArray<Exit>], QueryError> = Effect.suspend(() =>
     this.isOld ? Effect.andThen(this.confirm, this.next) : this.next
   )
@@ -79,7 +79,7 @@ class View implements OpenStream {
     this.isOld = false
     this.reader = () => {
       const exits = this.isUnread ? this.queries.flatMap(({ procedure }) => this.exits.get(procedure) ?? []) : undefined
-      const isWhole = exits?.length === this.queries.length
+      const isWhole = exits?.length === this.queries.length && !this.queries.some(({ isBehind }) => isBehind)
       const next = isWhole ? Effect.succeed([exits] as const) : this.failure && Effect.fail(this.failure)
       if (next === undefined) return
       this.reader = undefined
