@@ -4,13 +4,18 @@
  *
  * @module
  */
-import { Array as Arr, Clock, Effect, Equal, Schema, Stream } from "effect"
+import { Array as Arr, Clock, Effect, Equal, Option, Schema, Stream } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
 import * as Actor from "../../../actors/Actor.ts"
 import * as Job from "../../../actors/Job.ts"
+import { partAt } from "../../../model/storable/Storable.ts"
 import * as Table from "../../../model/Table.ts"
+import * as Live from "../../../replicated/client/live/Live.ts"
+import type { ReplicatedClient } from "../../../replicated/client/ReplicatedClient.ts"
+import * as Rows from "../../../replicated/client/Rows.ts"
 import * as Transaction from "../../../replicated/client/transactions/Transaction.ts"
 import { ReadOnly } from "../../../replicated/machine/annotations.ts"
+import type { Selection } from "../../../replicated/wire/rows.ts"
 import type { Dice } from "../../faults/Dice.ts"
 import type { Suite } from "../services/Suite.ts"
 
@@ -18,7 +23,7 @@ import type { Suite } from "../services/Suite.ts"
 const Way = Schema.Literals(["call", "call with a key", "transaction", "message", "timer", "job"])
 const Order = Schema.Struct({ text: Schema.String, way: Way, to: Schema.String, afterMs: Schema.Natural })
 type Order = typeof Order.Type
-type Operation = Order["way"] | "read" | "list"
+type Operation = Order["way"] | "read" | "list" | "edit"
 const Line = Schema.Struct({ number: Schema.Natural, text: Schema.String, atMs: Schema.Finite })
 const Lines = Table.schema(Line, { key: ({ number }) => number })
 
@@ -30,6 +35,7 @@ const Canary = Actor.make("SynodCanary", {
     Rpc.make("Add", { payload: Order, success: Schema.Natural }),
     Rpc.make("AddOnce", { payload: Order.fields, primaryKey: ({ text }) => text }),
     Rpc.make("Count", { success: Schema.Natural }).annotate(ReadOnly, true),
+    Rpc.make("Newest", { payload: Table.Paging, success: Table.Page(Line) }).annotate(ReadOnly, true),
     Rpc.make("Lines", { success: Schema.Array(Line) }).annotate(ReadOnly, true),
   ),
 })
@@ -57,6 +63,7 @@ export const CanaryServer = Actor.implement(Canary, {
     },
     AddOnce: (order, self) => Canary.send(self.key).Add({ ...order }),
     Count: (_, self) => Effect.map(self.state, ({ count }) => count),
+    Newest: (paging, self) => self.lines.page({ ...paging, reverse: true }),
     Lines: (_, self) => self.lines.range(),
   },
   onResult: { SynodCanaryWait: ({ payload }) => Canary.send(payload.to).Add(echoOf(payload)) },
@@ -94,7 +101,9 @@ export class Canaries {
     const first = dice.below(10_000)
     const known = (at: number) => ({ key: `k${first + at}`, orders: [], heard: [], count: 0, shown: 0 })
     this.all = Arr.makeBy(dice.oneOf(3, 6, 8), known)
-    this.#ways = ([...Way.literals, "message", "message", "read", "list"] as const).filter(() => dice.isDrawn(1 / 2))
+    this.#ways = ([...Way.literals, "message", "message", "read", "list", "edit"] as const).filter(() =>
+      dice.isDrawn(1 / 2)
+    )
     this.#dice = dice
     this.#violated = violated
   }
@@ -115,6 +124,7 @@ export class Canaries {
     const [dice, canary] = [this.#dice, yield* Canary.client]
     const { count, heard, key, orders } = known
     if (way === "list") return yield* this.#list
+    if (way === "edit") return yield* this.#edit(known)
     if (way === "read") return this.#hear(known, count, yield* canary(key).Count())
     // Messages queue up only if several go to one receiver.
     const to = way === "timer" ? key : dice.oneOf(dice.oneOf(...this.all).key, ...orders.slice(-1).map(({ to }) => to))
@@ -133,9 +143,57 @@ export class Canaries {
   readonly follow = Effect.gen({ self: this }, function* () {
     const show = (known: Known) => (count: number) =>
       Effect.sync(() => this.#hear(known, known.shown, known.shown = count))
-    const all = this.all.map((known) => Stream.runForEach(Canary.live(known.key).Count(), show(known)))
+    const all = this.all.map((known, at) => Stream.runForEach(this.#countsOf(known, at), show(known)))
     this.#violated(`a live query has ended: ${yield* Effect.result(Effect.raceAllFirst(all))}`)
   })
+
+  /** The first canary is followed in pages, and the second by two queries of one moment. */
+  #countsOf({ key }: Known, at: number): Stream.Stream<number, unknown, ReplicatedClient> {
+    const { Count, Newest } = Canary.live(key)
+    const checked = (count: number, lines: ReadonlyArray<typeof Line.Type>) => {
+      const numbers = lines.map(({ number }) => number)
+      if (numbers.some((number, at) => number !== count - at)) {
+        this.#violated(`${key} showed the lines [${numbers}] of ${count}`)
+      }
+      return count
+    }
+    if (at > 1) return Count()
+    if (at === 1) {
+      return Stream.map(
+        Live.all({ count: Count(), page: Newest({ limit: 1 }) }),
+        ({ count, page }) => checked(count, page.rows),
+      )
+    }
+    return Live.pages(Newest, { size: 4 }).pipe(
+      Stream.tap(({ loadMore, rows }) => rows.length < 12 ? loadMore : Effect.void),
+      Stream.map(({ rows }) => checked(rows[0]?.number ?? 0, rows)),
+    )
+  }
+
+  /** An operator reads a canary's row, and puts it back unless it has changed. An older row would lower the count. */
+  readonly #edit = Effect.fnUntraced(
+    { self: this },
+    function* (known: Known) {
+      const { count, key } = known
+      const table = yield* Rows.open(`${Canary.name}.actors`)
+      const pageAt = (selection: Selection) =>
+        Effect.map(
+          table.list(selection),
+          ({ next, rows }) => [rows, Option.map(Option.fromUndefinedOr(next), (after) => ({ after }))] as const,
+        )
+      const found = (yield* Stream.runCollect(Stream.paginate({}, pageAt))).filter(({ row }) =>
+        partAt(row, ["actor"]) === key
+      )
+      if (found.length > 1) this.#violated(`an operator saw ${key} twice`)
+      this.#hear(known, count, Number(partAt(found[0]?.row, ["count"]) ?? 0))
+      for (const { row, version } of found) yield* table.put({ row, ifVersion: version })
+    },
+    Effect.catchTag(
+      "RowsRefused",
+      ({ problem, reason }) =>
+        Effect.sync(() => reason === "Changed" || this.#violated(`an operator was refused: ${problem}`)),
+    ),
+  )
 
   /** Reads and judges all lines. Returns what has yet to happen. */
   readonly lacking = Effect.gen({ self: this }, function* () {
