@@ -31,8 +31,8 @@ export interface Process {
   readonly pid: number
   /** Sends a value as one line of JSON. */
   readonly say: (line: unknown) => Effect.Effect<void>
-  /** Reads the next line and decodes it. */
-  readonly hear: <A>(schema: Schema.Codec<A, unknown>) => Effect.Effect<A, ProcessFailed>
+  /** Decodes the next line that contains `mark`. A user's program may print others. */
+  readonly hear: <A>(schema: Schema.Codec<A, unknown>, mark?: string) => Effect.Effect<A, ProcessFailed>
   /** The process's exit code, once it has ended. */
   readonly ended: Effect.Effect<number, ProcessFailed>
   /** Kills the process as `kill -9` does. Returns once it is gone. */
@@ -78,8 +78,8 @@ export const start: (
     return {
       pid: child.pid,
       say: (line) => Effect.asVoid(Queue.offer(input, `${JSON.stringify(line)}\n`)),
-      hear: (schema) =>
-        Effect.matchEffect(Queue.take(output), {
+      hear: (schema, mark = "") =>
+        Effect.matchEffect(Effect.repeat(Queue.take(output), { until: (line) => line.includes(mark) }), {
           // The two pipes end in either order.
           onFailure: () =>
             Effect.flatMap(Fiber.await(reading), () => failed(["it has ended", ...errorLines].join("\n"))),

@@ -51,6 +51,15 @@ it("a program that cannot load in the sandbox is simulated without them", async 
   expect([code, out]).toEqual([0, expect.stringContaining(`NOT JUDGED  the singleton "poster", because`)])
 })
 
+it("a program may print while workers simulate it", async () => {
+  const talkative = argumentsFor(new URL("talkative.ts", import.meta.url).pathname)
+  const days = ["simulate", "--service", "Talkative", "--seeds", "4", "--nodes", "1", "--duration", "1 second"]
+  expect(await execute(process.execPath, [...talkative, ...days])).toMatchObject({
+    code: 0,
+    out: expect.stringContaining("all passed"),
+  })
+})
+
 it("chaos finds a broken invariant of the program's service", async () => {
   const { code, out } = await mailroom("handler", "chaos", "--seconds", "1", "--keep-data", temporaryDirectory())
   expect([code, out]).toEqual([1, expect.stringContaining(`WRONG: ${broken}`)])

@@ -76,7 +76,7 @@ export const workers: Effect.Effect<Workers, never, Process.Spawner | Scope.Scop
     let worker: Process.Process | undefined
     return Effect.gen(function* () {
       worker ??= idle.pop() ?? (yield* start)
-      const answer = yield* Effect.andThen(worker.say(job), worker.hear(Answer))
+      const answer = yield* Effect.andThen(worker.say(job), worker.hear(Answer, '"_tag":'))
       if (answer._tag !== "Paused") idle.push(worker)
       return answer
     })

@@ -124,7 +124,7 @@ export const processes: (
         ({ kill }, exit) => Exit.isSuccess(exit) ? Effect.void : Effect.ignore(kill),
       )
       const verdict = yield* Effect.mapError(
-        Effect.andThen(worker.say(task), worker.hear(Verdict)),
+        Effect.andThen(worker.say(task), worker.hear(Verdict, '"recoveryMs":')),
         ({ command, problem }) => new Process.ProcessFailed({ command, problem: `${nameOf(task)}: ${problem}` }),
       )
       next = Effect.succeed(worker)
