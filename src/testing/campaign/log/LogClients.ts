@@ -5,6 +5,7 @@
  */
 import crc32 from "crc-32"
 import { Effect, Option, Queue, Random, type Schema, Stream } from "effect"
+import { knobs } from "../../../internal/knobs.ts"
 import type { NodeId } from "../../../model/NodeId.ts"
 import * as Slot from "../../../model/Slot.ts"
 import { maxWait } from "../../../protocols/log/transfer.ts"
@@ -50,10 +51,13 @@ export const appliedAfter = ({ count, digest }: Applied, { command, index, slot 
 /** The length of a snapshot grows with the log, up to about this many characters. */
 const maxLength = 3900
 
-export const toParts = ({ count, digest }: Applied, { partLength }: Snapshots): ReadonlyArray<string> => {
+export const toParts = ({ count, digest }: Applied, snapshots: Snapshots): ReadonlyArray<string> => {
   // No two snapshots have a part in common, so a mixture of them has a wrong checksum.
   const filling = "".padEnd(Math.min(20 * count, maxLength), `${digest} `)
   const image = JSON.stringify({ count, digest, filling })
+  // A reader rests after each sync. With more of those, it could never keep up with the log.
+  const maxParts = knobs.partsPerSync * Math.max(3, snapshots.compactEvery / 4)
+  const partLength = Math.max(snapshots.partLength, Math.ceil(image.length / maxParts))
   const length = Math.ceil(image.length / partLength)
   return Array.from({ length }, (_, part) => image.slice(part * partLength, (part + 1) * partLength))
 }

@@ -185,13 +185,10 @@ const drawConfig = Effect.fnUntraced(function* (protocol: LogProtocol) {
   const isOneByOne = clientConfig.compactEvery < 1_000_000 && (yield* Random.nextBoolean)
   // Without a leader most slots are empty, and only longer messages hold those in runs.
   const shortest = allPropose(protocol) ? 400 : 64
-  // A day may sync each part of a snapshot by itself. With many parts every few slots, a slow disk would never catch up.
-  const isDiskBusy = drawn.syncMs > clientConfig.compactEvery
   const canWaitForOthers = Math.min(drawn.quorums.phase1, drawn.quorums.phase2) > 1
   return {
     ...drawn,
     ...clientConfig,
-    ...isDiskBusy && { partLength: 2000 },
     founds: canWaitForOthers && (yield* Random.nextBoolean) && (yield* canWaitForVote(protocol, drawn)),
     // Most mistakes in a recovery show only if a disk is lost while other nodes fail too.
     canLoseDisks: drawn.canLoseDisks ||
