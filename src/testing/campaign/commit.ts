@@ -4,6 +4,7 @@
  * @module
  */
 import { Effect, Fiber, Layer, Predicate, Random, Schedule, Schema } from "effect"
+import { knobs } from "../../internal/knobs.ts"
 import { checkOptions } from "../../internal/options.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { AtomicCommit, type Outcome, Resource, type Work } from "../../protocols/AtomicCommit.ts"
@@ -273,7 +274,9 @@ export const setupOf = (protocol: CommitProtocol, config: CommitConfig, tamperin
       const load = yield* Effect.forkScoped(clients.load(config.thinkMs))
       const collected = Effect.gen(function* () {
         const left = () => leftovers(cluster, clients.names)
-        for (let ms = 0; ms < boundMs && left().length > 0; ms += stepTimeout) yield* Effect.sleep(stepTimeout)
+        // A collector ends one list of transactions per step, and a day may draw very short lists.
+        const limitMs = boundMs + stepTimeout * Math.floor(clients.names.size / knobs.maxListedTransactions)
+        for (let ms = 0; ms < limitMs && left().length > 0; ms += stepTimeout) yield* Effect.sleep(stepTimeout)
         const [first, ...others] = left()
         if (first === undefined) return
         stage.violated(`records of ended transactions remain: ${first}, and ${others.length} more`, "liveness")
