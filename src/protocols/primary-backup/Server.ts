@@ -151,15 +151,17 @@ type Primary = Leading<ServerState>
 
 /**
  * The last arguments of a leader's shared actions: only the servers of the view count, and all of them are needed. Entries
- * may leave before the sync (`phase1` above 1), since a primary that crashes never serves in its view again.
+ * may leave before the sync (`phase1` above 1), since a primary that crashes never serves in its view again. But that needs
+ * the view on its disk, which is certain only once it has decided an entry of its own.
  */
 const withinView = (
-  { view }: ServerState,
+  { chosen, mode, view }: ServerState,
   context: StepContext,
   rules: PrimaryBackupRules,
 ): readonly [StepContext, PrimaryBackupRules] => {
   const members = nodesOf(view)
-  const quorums = { phase1: members.length, phase2: members.length }
+  const isViewSynced = mode._tag === "Leader" && chosen > mode.from
+  const quorums = { phase1: isViewSynced ? members.length : 1, phase2: members.length }
   return [{ self: context.self, from: context.from, members }, { ...rules, quorums }]
 }
 

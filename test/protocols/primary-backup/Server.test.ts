@@ -1,13 +1,14 @@
 import { expect, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { Log, NodeId, Slot } from "../../../src/model/mod.ts"
-import { Confirm, Confirmed, settle } from "../../../src/protocols/log/mod.ts"
+import { Confirm, Confirmed, Propose, settle } from "../../../src/protocols/log/mod.ts"
 import { Append, Appended } from "../../../src/protocols/log/ordered/mod.ts"
 import { Prepare } from "../../../src/protocols/paxos/messages.ts"
 import { Paxos } from "../../../src/protocols/primary-backup/Decree.ts"
 import { makeMember } from "../../../src/protocols/primary-backup/Member.ts"
 import { NewView, StartView, WrongView } from "../../../src/protocols/primary-backup/messages.ts"
-import { Actor, to } from "../Actor.ts"
+import { type Output, runStep } from "../../../src/role/mod.ts"
+import { Actor, address, to } from "../Actor.ts"
 
 const settings = Effect.runSync(settle({ phase1: 1, phase2: 2 }))
 const role = makeMember({ ...settings, ackEarly: false, pingMs: 100, backups: 1, missedPings: 5 })
@@ -50,6 +51,20 @@ it("a primary refuses forwarded requests of any view", () => {
   for (const round of [2, 3, 4]) {
     expect(server.hears(fromA, { ...append, ballot: { ...ballot, round } })).toEqual([to(fromA, WrongView({ view }))])
   }
+})
+
+it("a primary's entries wait for its sync until an answer shows that its view is on the disk", () => {
+  const server = backup()
+  const leavesEarly = (request: number) => {
+    server.hears("Client@b", Propose({ client: address("Client@b"), request, command: "x" }))
+    const [{ members, self, state }, outputs] = [server, new Array<Output>()]
+    server.state = runStep(role, state, { _tag: "Drained" }, { self, members, from: self, outputs, randomInt: () => 0 })
+    return outputs.flatMap((one) => "message" in one && one.message._tag === "Append" ? [one.beforeSync] : [])
+  }
+  server.hears(fromA, NewView({ view: { number: 3, primary: b, backups: [a] } }))
+  expect(leavesEarly(0)).toEqual([false])
+  server.hears(fromA, Appended({ ballot: { round: 3, node: b.node }, end: one }))
+  expect(leavesEarly(1)).toEqual([true])
 })
 
 it("a node on a new disk neither acknowledges nor votes for its old one", () => {
