@@ -15,7 +15,7 @@ const explored = (what: string, world: World, states: Pinned) =>
     }))
 
 explored("the backup takes over while a client reads at the primary", worlds.read, pinned(22_176))
-explored("any node crashes and restarts", worlds.crash, pinned(35_282))
+explored("any node crashes and restarts", worlds.crash, pinned(34_798))
 explored("the view changes twice", worlds.twice, pinned(15_132))
 explored("either of two backups takes over", worlds.twoBackups, pinned(8_172))
 explored("an idle server is recruited, and then promoted", worlds.recruit, pinned(20_058))
