@@ -18,7 +18,7 @@ const Note = Schema.Struct({ id: Schema.Int, bytes: Schema.Uint8Array })
 const rpcs = RpcGroup.make(
   Rpc.make("Fill", { payload: { from: Schema.Int, count: Schema.Int } }),
   Rpc.make("Touch"),
-  Rpc.make("Copy"),
+  Rpc.make("Copy", { success: Schema.Int }),
   Rpc.make("Clear"),
   Rpc.make("Keep"),
   Rpc.make("Undo"),
@@ -51,7 +51,7 @@ const version = (name: string, schema = Rows, migrations: ReadonlyArray<Migratio
         return [all, undefined]
       },
       *Copy(all) {
-        return [{ ...all, copy: own(all) }, undefined]
+        return [{ ...all, copy: own(all) }, Table.size(own(all))]
       },
       *Clear(all) {
         return [{ ...all, [name]: empty }, undefined]
@@ -169,8 +169,11 @@ describe("A table in a store", () => {
   it.effect("can be copied to another field, and both go their own ways", () =>
     simulate(Effect.gen(function* () {
       const { holds, notes } = yield* grown
-      yield* Effect.all([notes.Copy(), notes.Fill({ from: 1200, count: 200 })], { concurrency: 2 })
-      yield* holds([1400, 700, 1200])
+      // These two may take effect in either order.
+      const [copied] = yield* Effect.all([notes.Copy(), notes.Fill({ from: 1200, count: 100 })], { concurrency: 2 })
+      yield* notes.Fill({ from: 1300, count: 100 })
+      expect([1200, 1300]).toContain(copied)
+      yield* holds([1400, 700, copied])
     })))
 
   it.effect("can be replaced by an empty one, and grow again", () =>
