@@ -102,6 +102,16 @@ it("a copy cannot see the name of a helper, which may change", () => {
   expect(resultWith("eu")).toBe(resultWith("europe"))
 })
 
+it.each([
+  "return (k) => { function eu() {} return k + eu.name }",
+  "return (k) => { const eu = () => 0; return [eu].map(({ name }) => k + name) }",
+  "return function eu(k) { return k + eu['name'] }",
+])("a function's name counts in %s", (program) => expect(of(program)).not.toBe(of(program.replaceAll("eu", "us"))))
+
+it("a parameter may be renamed although the key has a field called name", () => {
+  expect(of("return (k) => k.name")).toBe(of("return (key) => key.name"))
+})
+
 it("a stored fingerprint stays the same, also with another version of the parser", () => {
   const source =
     "({ team, id = 0 }) => { for (const one of [...vips]) if (one?.test(team)) return `v${-id}`; return { team } }"

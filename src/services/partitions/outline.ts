@@ -18,6 +18,9 @@ const parse = (source: string): AnyNode => {
 
 const isNode = (value: unknown): value is AnyNode => Predicate.hasProperty(value, "type") && "start" in value
 
+const isName = (key: AnyNode): boolean =>
+  key.type === "Literal" ? key.value === "name" : key.type === "Identifier" && key.name === "name"
+
 /** Picks one of several spellings that mean the same. */
 const simplified = (node: AnyNode): AnyNode => {
   switch (node.type) {
@@ -56,12 +59,17 @@ export class Outline {
   unstable: string | undefined
   /** Whether it names nothing but its parameters, as most do. */
   readonly isClosed: boolean
+  private functions = 0
+  private mentionsName = false
 
   constructor(source: string) {
     const tree = parse(source)
     const head = tree.type === "ArrowFunctionExpression" ? this.textOf(tree.params) : ""
     const { size } = this.variables
-    this.text = this.textOf(tree)
+    const text = this.textOf(tree)
+    // Code can read the name of a function that it declares, so a new name may give another result.
+    const mayReadNames = this.mentionsName && (this.functions > 1 || tree.type === "FunctionExpression")
+    this.text = mayReadNames ? `${text} ${[...this.variables.keys()]}` : text
     this.isClosed = size === this.variables.size && !/"AssignmentPattern"|"computed"/.test(head)
   }
 
@@ -75,6 +83,8 @@ export class Outline {
   }
 
   private formOf(node: AnyNode): unknown {
+    if (/Function|Class/.test(node.type)) this.functions++
+    this.mentionsName ||= "property" in node ? isName(node.property) : "key" in node && isName(node.key)
     if (node.type === "Identifier") return { variable: this.use(node.name, null) }
     if (node.type === "Literal") return `${typeof node.value} ${node.value}`
     if (node.type === "ThisExpression") this.unstable = "this"
