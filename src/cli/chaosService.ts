@@ -58,7 +58,7 @@ const serveAs = (program: Extensions) =>
 export const serveChecking = Effect.fnUntraced(function* (name: string) {
   const [program, version] = [yield* Extensions, /^chaos\/depot\/(\d+)$/.exec(name)?.[1]]
   if (version) return yield* serveAs({ ...program, services: [...program.services, depot(Number(version))] })
-  // These take the place of the program's services, one of which may have their name.
+  // These replace the program's services, because their names may clash.
   const only = name === bankName ? bankOf(...cities) : name === CanaryServer.name ? CanaryServer : undefined
   if (only) return yield* serveAs({ ...Struct.pick(program, ["protocols", "subjects"]), services: [only] })
   const [{ suite }, console] = [yield* find(name), yield* Console.Console]

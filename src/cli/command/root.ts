@@ -1,5 +1,5 @@
 /**
- * What all commands share, and `serve` by itself. A node would keep the flags of all other commands in memory for good.
+ * The root of the command line. It can run `serve` alone, so that a node keeps no other command in memory.
  *
  * @module
  */

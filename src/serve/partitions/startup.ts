@@ -1,5 +1,5 @@
 /**
- * What a node checks with other partitions before it serves or takes actors, because its own log cannot show it.
+ * Before a node serves or takes actors, it asks other partitions for facts that its own log lacks.
  *
  * @module
  */

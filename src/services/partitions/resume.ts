@@ -127,9 +127,7 @@ export const resume = Effect.fnUntraced(function* (clients: ReadonlyArray<Client
     const why = alone ? `partition ${alone.number} was restored alone` : "the backups are of different moments"
     return yield* refuse(
       `${why}: ${lossInWords(loss)}. A transaction over several may have lost a part. ` +
-        (alone
-          ? "Its old nodes do not answer; if they are only cut off, they still take writes, so end them for good. "
-          : "") +
+        (alone ? "Its old nodes do not answer, but may still take writes: make sure that they stay stopped. " : "") +
         "Restore all partitions from one backup, or pass --accept-loss",
     )
   }

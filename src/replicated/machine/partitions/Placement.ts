@@ -52,7 +52,7 @@ export const Placement: Context.Reference<Placement | undefined> = Context.Refer
 export const placementOf = ({ rpcs: { annotations } }: AnyContract): Placement | undefined =>
   annotations && Context.get(annotations, Placement)
 
-/** What a request carries, so that its client can choose the partition. */
+/** The fields of a request that let its client choose the partition. */
 export const routingOf = ({ annotations }: Rpc.Any): { readonly bucketOf: BucketOf } | undefined => {
   const bucketOf = Context.get(annotations, BucketOf)
   return bucketOf && { bucketOf }
