@@ -45,6 +45,7 @@ const needs: { readonly [situation: string]: (claims: LogClaims) => boolean } = 
   "a leader that was removed": hasLeader,
   "a command that was interrupted, and finished by itself": hasLeader,
   "a command that was corrected": hasLeader,
+  "a member that moved to another address": (claims) => hasLeader(claims) && claims.failOver,
   "a cluster that got its id after an upgrade from the last release": hasLeader,
   // A log without a leader need not refuse any.
   "a proposal refused because too many were waiting": hasLeader,
@@ -83,6 +84,7 @@ export const nodeSituations = [
   "a leader that was removed",
   "a command that was interrupted, and finished by itself",
   "a command that was corrected",
+  "a member that moved to another address",
   "a call refused because a node was full",
   "a node that caught up over a slow link, under reads",
   "an old copy of a stopped node's disk that was refused",

@@ -317,6 +317,15 @@ interface World {
   readonly fork: (effect: Effect.Effect<void>) => Fiber.Fiber<void>
 }
 
+/** A transport to an address that no host has. */
+export const unreachable = (address: string): Transport => ({
+  address,
+  connect: ({ lost }) => {
+    lost("there is no such host")
+    return () => {}
+  },
+})
+
 /** A transport to one node. */
 export const transport = (
   { on }: Pick<Cluster.Cluster<Replica, unknown>, "on">,
@@ -404,8 +413,8 @@ export interface Site extends Cluster.Cluster<Services, never> {
   readonly until: (machines: () => ReadonlyArray<NodeId>, isRight: (status: Status) => boolean) => Effect.Effect<void>
   /** Reaches the port for clients at `HOST:PORT`. Faults of the network do not touch these connections. */
   readonly reach: Reach
-  /** Lets a host name lead to this machine. Open connections stay as they are. */
-  readonly assign: (host: string, machine: NodeId) => void
+  /** Lets a host name lead to this machine, or to none. Open connections stay as they are. */
+  readonly assign: (host: string, machine: NodeId | undefined) => void
 }
 
 type Machines = Cluster.Cluster<Process, never>
@@ -481,10 +490,7 @@ export const make: (options: Options, boot?: Boot) => Effect.Effect<Site, never,
             world,
           ).connect(listener)
         }
-        const other = elsewhere?.(address)
-        if (other !== undefined) return other.connect(listener)
-        listener.lost("there is no such host")
-        return () => {}
+        return (elsewhere?.(address) ?? unreachable(address)).connect(listener)
       },
     })
     const layer = (machine: NodeId, isReplaced: boolean, isTwin = false) => {
@@ -520,7 +526,7 @@ export const make: (options: Options, boot?: Boot) => Effect.Effect<Site, never,
       }),
       started: (machine) => machines.on(machine)(Process.use(({ started }) => started)),
       reach,
-      assign: (host, machine) => void hosts.set(host, machine),
+      assign: (host, machine) => void (machine === undefined ? hosts.delete(host) : hosts.set(host, machine)),
     }
   },
 )

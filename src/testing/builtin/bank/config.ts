@@ -70,7 +70,8 @@ export interface BankConfig extends Both<DeploymentConfig & { readonly protocol:
 const drawCluster = Effect.fnUntraced(function* (cluster: City, protocol: LogProtocol) {
   const draw = Effect.repeat(drawDeploymentConfig(protocol), { until: ({ accident }) => accident === null })
   const [one, other] = [yield* draw, yield* draw]
-  const config = { ...other.nodes < one.nodes ? other : one, cluster, protocol: protocol.name }
+  // Its clients have links of their own.
+  const { balancer: _, ...config } = { ...other.nodes < one.nodes ? other : one, cluster, protocol: protocol.name }
   return { ...config, ...config.needed && { needed: neededOf(protocol, membersOf(config)) } }
 })
 

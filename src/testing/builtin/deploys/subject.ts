@@ -18,7 +18,13 @@ import { StateMachine } from "../../../replicated/machine/StateMachine.ts"
 import { isFields, isRows } from "../../../replicated/machine/stored/Stored.ts"
 import { between, bySize, IsSmallDay, oneOf } from "../../campaign/chance.ts"
 import { ignoringUndeclared, logFaultSituations, serviceClaims } from "../../campaign/claims.ts"
-import { type DeploymentConfig, drawDeploymentConfig, foundersOf, machinesOf } from "../../campaign/node/config.ts"
+import {
+  type DeploymentConfig,
+  drawAccident,
+  drawDeploymentConfig,
+  foundersOf,
+  machinesOf,
+} from "../../campaign/node/config.ts"
 import type { Deployment, Software } from "../../campaign/node/Deployment.ts"
 import * as Node from "../../campaign/node/trial.ts"
 import { defectInWords } from "../../campaign/services/audit/Journal.ts"
@@ -27,6 +33,7 @@ import { Clients } from "../../campaign/services/Workload.ts"
 import type { SetupWith, Stage, Subject, Trial } from "../../campaign/Subject.ts"
 import { isPlanted } from "../../simulation/FaultyRows.ts"
 import { drawDayOfRows } from "../workloads/rows.ts"
+import { drawDayOfSeats } from "../workloads/seats.ts"
 import { withSmallDays } from "../workloads/shape.ts"
 import { depot } from "./Depot.ts"
 import { DepotClients, depotSituations, type TableSize } from "./DepotClients.ts"
@@ -178,7 +185,8 @@ const drawConfig: (protocol: LogProtocol) => Effect.Effect<RolloutConfig> = Effe
   return {
     ...usual,
     stock,
-    accident: null,
+    // Migrations then lack room.
+    accident: usual.accident && (yield* drawAccident(protocol, usual.nodes, yield* oneOf([], ["full node"] as const))),
     clients: Math.max(usual.clients, 3),
     thinkMs: Math.min(usual.thinkMs, 300),
     rhythm: { ...usual.rhythm, quietMs: Math.min(usual.rhythm.quietMs, 2000) },
@@ -216,20 +224,23 @@ const loadOf = (clients: DepotClients, config: RolloutConfig, stage: Stage, depl
   return { ...of(clients.probe), callers: [...of(burst).callers, follow] }
 }
 
+const keepsMembers = ({ accident, changeEveryMs }: RolloutConfig): boolean =>
+  accident === null && changeEveryMs === null
+
 /** Notes a migration. Unless the members change, each of them must have had it. */
 const noting =
   (fleet: Fleet, config: RolloutConfig, { violated }: Stage) => (generation: number, isFirst: boolean): void => {
     fleet.generation = Math.max(fleet.generation, generation)
     const lacking = foundersOf(config).find((node) => !fleet.hasHad(node, generation))
-    if (isFirst || lacking === undefined || config.changeEveryMs !== null) return
+    if (isFirst || lacking === undefined || !keepsMembers(config)) return
     violated(`migration ${generation} has begun, although ${lacking} has never had it`)
   }
 
 /** Whether a single member that fits the data is enough, because all are healed and the others hand over to it. */
 const isOneEnough = (
-  { canLose, changeEveryMs, minority }: RolloutConfig,
+  config: RolloutConfig,
   { failOver, handOver }: LogProtocol,
-): boolean => canLose === 0 && changeEveryMs === null && minority === "recovers too" && failOver && handOver
+): boolean => config.canLose === 0 && keepsMembers(config) && config.minority === "recovers too" && failOver && handOver
 
 const judgesOf = (clients: DepotClients): Pick<Trial, "judged" | "verdict"> => ({
   verdict: Effect.sync(() => clients.verdict()),
@@ -316,7 +327,7 @@ export const deploys = (bug: Bug = {}): Subject => {
       return setupOfDeploys(yield* drawConfig(protocol), protocol, bug)
     }),
   }
-  const days = withSmallDays(subject, subject.draw, subject.draw, subject.draw, drawDayOfRows("call"))
+  const days = withSmallDays(subject, subject.draw, subject.draw, subject.draw, drawDayOfRows("call"), drawDayOfSeats)
   // A planted bug is for the cluster to find.
   return bug.machine === undefined ? withDrawnServices(days) : days
 }

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Context, Deferred, Effect, FiberSet, Layer, Option, Predicate, Schema, type Scope } from "effect"
+import { Context, Deferred, Effect, FiberSet, Layer, Metric, Option, Predicate, Schema, type Scope } from "effect"
 import { memoize } from "effect/Function"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { Timers } from "../../../internal/time/Timers.ts"
@@ -27,11 +27,12 @@ import { pauseMs } from "../../../replicated/replica/PeerMonitor.ts"
 import { is } from "../../../role/Message.ts"
 import { HeapShare } from "../../../serve/limits.ts"
 import { ServeParts } from "../../../serve/node.ts"
+import { scrape } from "../../../serve/observability/gauges.ts"
 import { builtIn, including, type Protocols } from "../../../serve/protocols.ts"
 import { readyMade, type Services } from "../../../serve/services.ts"
 import type { Contents } from "../../../storage/Storage.ts"
 import * as Site from "../../cluster/Site.ts"
-import { plantedFailure } from "../../simulation/FaultyRows.ts"
+import { isPlanted, plantedFailure } from "../../simulation/FaultyRows.ts"
 import { calm } from "../chance.ts"
 import { LogChecker } from "../log/Checker.ts"
 import { lease } from "../log/config.ts"
@@ -295,6 +296,20 @@ const watchAlarms = Effect.fnUntraced(function* ({ statusOf }: Site.Site, machin
   }
 })
 
+/** Reads the metrics of a node, as Prometheus does. Only a planted failure of its store may keep it from answering. */
+const scrapeAt = ({ on }: Site.Site, machine: NodeId, { violated }: Stage): Effect.Effect<never> =>
+  on(machine)(Effect.provideService(Replica.use(scrape), Metric.MetricRegistry, new Map())).pipe(
+    Effect.map((text) =>
+      text.match(/^synod_.* (NaN|undefined)$/gm)?.forEach((line) => violated(`${machine} shows ${line}`))
+    ),
+    Effect.catchDefect((defect) =>
+      Effect.sync(() => isPlanted(defect) || violated(`${machine} has no metrics: ${defect}`))
+    ),
+    Effect.ignore,
+    Effect.delay("3 seconds"),
+    Effect.forever,
+  )
+
 /** Running machines. */
 export interface Deployment {
   readonly site: Site.Site
@@ -358,6 +373,9 @@ export const deploy = Effect.fnUntraced(function* (
     Effect.uninterruptible(Effect.map(before, () => void fork(restart(machine))))
   const uninstall = (machine: NodeId) => Effect.sync(() => void installed.delete(machine))
   for (const machine of machinesOf(config)) yield* Effect.forkScoped(watchAlarms(site, machine, stage))
+  for (const machine of config.isScraped ? machinesOf(config) : []) {
+    yield* Effect.forkScoped(scrapeAt(site, machine, stage))
+  }
   const members = () => View.namesOf(checker.latest.members)
   return {
     site: { ...site, nodes: machinesOf(config), restart },

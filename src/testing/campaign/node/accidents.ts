@@ -19,7 +19,7 @@ import { service } from "../../../replicated/wire/transactions.ts"
 import { MaxMemoryBytes } from "../../../serve/limits.ts"
 import { ServeParts } from "../../../serve/node.ts"
 import type { Contents } from "../../../storage/Storage.ts"
-import { addressOf, isFounded, membershipOn, membersOf } from "../../cluster/Site.ts"
+import { addressOf, clientPortOf, isFounded, membershipOn, membersOf } from "../../cluster/Site.ts"
 import { pick } from "../chance.ts"
 import type { NodeSituation } from "../claims.ts"
 import type { Stage } from "../Subject.ts"
@@ -382,6 +382,33 @@ const secondCluster = Effect.fnUntraced(function* (operator: Operator, { node, p
 }, Effect.scoped)
 
 // ---------------------------------------------------------------------------------------------------------------------
+// A member that takes its name and its disk to another address.
+
+const move = Effect.fnUntraced(function* (operator: Operator, node: NodeId, from: string, to: string) {
+  const { members, site, start, stop } = operator.deployment
+  const change: Change = { _tag: "Move", node, address: addressOf(to) }
+  const join = members().filter((other) => other !== node).map(clientPortOf).join()
+  yield* operator.awaitStatus("all members to vote", members(), isFounded)
+  yield* stop(node)
+  site.assign(from, undefined)
+  site.assign(to, node)
+  yield* operator.insist(change, waitsFor(node))
+  yield* start(
+    node,
+    ({ settings: { members: _, ...settings }, ...usual }) => ({ ...usual, settings: { ...settings, join } }),
+  )
+  yield* operator.insist(change)
+})
+
+/** It moves back as well, so clients must return to an address that they have dropped. */
+const movedMember = Effect.fnUntraced(function* (operator: Operator, { node, pauseMs }: Accident) {
+  yield* move(operator, node, node, "new-host")
+  operator.reached("a member that moved to another address")
+  yield* operator.pause(pauseMs)
+  yield* move(operator, node, "new-host", node)
+})
+
+// ---------------------------------------------------------------------------------------------------------------------
 // All kinds.
 
 const byKind: { readonly [kind in Accident["kind"]]: (operator: Operator, accident: Accident) => Effect.Effect<void> } =
@@ -395,6 +422,7 @@ const byKind: { readonly [kind in Accident["kind"]]: (operator: Operator, accide
     "corrected command": correctedCommand,
     "full node": fullNode,
     "long absence": longAbsence,
+    "moved member": movedMember,
   }
 
 /** Lets an accident happen once, and cures it. */

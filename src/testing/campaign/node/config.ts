@@ -25,6 +25,7 @@ const accidentKinds = [
   "full node",
   "long absence",
   "last release",
+  "moved member",
 ] as const
 
 /** An accident that the operator has again and again while faults strike. Times are in milliseconds. */
@@ -69,6 +70,10 @@ export interface DeploymentConfig extends Pick<LogConfig, OfLog | "canLoseDisks"
     /** The timeout of those clients' calls. */
     readonly timeoutMs: number
   }
+  /** Set if clients are given only the address of a balancer. */
+  readonly balancer?: "hides the nodes" | "beside the nodes"
+  /** Set if the metrics of the nodes are read. */
+  readonly isScraped?: true
   readonly resignEveryMs: number
   /** The average time between two changes of the members or the protocol; `null` for none. */
   readonly changeEveryMs: number | null
@@ -111,13 +116,14 @@ const victimsOf = (protocol: LogProtocol, nodes: number, kind: Accident["kind"])
   const { disksThatMayBeLost, nodesThatMayFail, sizes } = protocol
   const all = membersOf({ nodes })
   const dispensable = all.filter((node) => !neededOf(protocol, all).includes(node))
-  if (hasFixedMembers(protocol) && [...needSpare, "last release"].includes(kind)) return []
+  if (hasFixedMembers(protocol) && [...needSpare, "last release", "moved member"].includes(kind)) return []
   switch (kind) {
     case "old copy of a stopped node":
     case "old copy of a running node":
       // The cure is an empty disk.
       return disksThatMayBeLost(nodes) > 0 ? dispensable : []
     case "long absence":
+    case "moved member":
       return nodesThatMayFail(nodes) > 0 ? dispensable : []
     case "corrected command":
       return nodes < sizes.most ? all : []
@@ -131,11 +137,16 @@ const victimsOf = (protocol: LogProtocol, nodes: number, kind: Accident["kind"])
   }
 }
 
-const drawAccident = Effect.fnUntraced(function* (protocol: LogProtocol, nodes: number) {
-  const kind = yield* pick(accidentKinds.filter((kind) => victimsOf(protocol, nodes, kind).length > 0))
-  const node = yield* pick(victimsOf(protocol, nodes, kind))
-  return { kind, node, pauseMs: yield* oneOf(500, 2000, 5000) } satisfies Accident
-})
+/** One of these accidents; `null` if the cluster tolerates none of them. */
+export const drawAccident = Effect.fnUntraced(
+  function* (protocol: LogProtocol, nodes: number, kinds: ReadonlyArray<Accident["kind"]> = accidentKinds) {
+    const possible = kinds.filter((kind) => victimsOf(protocol, nodes, kind).length > 0)
+    if (possible.length === 0) return null
+    const kind = yield* pick(possible)
+    const node = yield* pick(victimsOf(protocol, nodes, kind))
+    return { kind, node, pauseMs: yield* oneOf(500, 2000, 5000) } satisfies Accident
+  },
+)
 
 /** A new cluster needs all its founders with their disks, so no fault of such a day lasts. */
 const foundedUnderFaults = {
@@ -169,6 +180,15 @@ const drawSmallLimits = Effect.gen(function* () {
     ...(yield* oneOf(true, true, false)) && { clientLinks, forwarded: 0 },
   }
 })
+
+const drawSurroundings = oneOf<Pick<DeploymentConfig, "balancer" | "isScraped">>(
+  {},
+  {},
+  {},
+  { isScraped: true },
+  { balancer: "hides the nodes" },
+  { balancer: "beside the nodes" },
+)
 
 const drawWork = oneOf<"none" | "changes" | "accident">("none", "none", "changes", "accident", "accident")
 
@@ -216,7 +236,12 @@ export const drawDeploymentConfig: (protocol: LogProtocol) => Effect.Effect<Depl
     }
     const isEarly = bySize(oneOf(true, false, false), Effect.map(Random.next, (drawn) => drawn < 1 / 10))
     if (work === "accident") return config
-    return { ...config, ...(yield* isEarly) && foundedUnderFaults, rowFailures: yield* oneOf(0, 0, 0, 0.001, 0.01) }
+    return {
+      ...config,
+      ...(yield* isEarly) && foundedUnderFaults,
+      rowFailures: yield* oneOf(0, 0, 0, 0.001, 0.01),
+      ...config.clientLinks === undefined && (yield* drawSurroundings),
+    }
   },
 )
 

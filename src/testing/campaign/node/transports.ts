@@ -1,5 +1,5 @@
 /**
- * The ways from a client to deployed nodes: through a node, to any member, to a liar, and over a faulty link.
+ * The ways from a client to deployed nodes: through a node or a balancer, to any member, to a liar, and over a faulty link.
  *
  * @module
  */
@@ -7,12 +7,17 @@ import { Deferred, Effect, Random } from "effect"
 import { monotonicMs } from "../../../internal/time/monotonicMs.ts"
 import { Timers } from "../../../internal/time/Timers.ts"
 import type { Keys } from "../../../model/Keys.ts"
+import type { NodeId } from "../../../model/NodeId.ts"
 import { Recorder } from "../../../model/Trace.ts"
+import * as View from "../../../model/View.ts"
+import { atClientPort } from "../../../replicated/client/Discovery.ts"
 import { OutcomeUnknown, Unavailable } from "../../../replicated/client/errors.ts"
 import { make, ReplicatedClient } from "../../../replicated/client/ReplicatedClient.ts"
 import type { ReplicatedClientService } from "../../../replicated/client/ReplicatedClientService.ts"
 import type { Listener, Transport } from "../../../replicated/client/Transport.ts"
 import type { Request } from "../../../replicated/wire/messages.ts"
+import * as Urls from "../../../replicated/wire/urls.ts"
+import { unreachable } from "../../cluster/Site.ts"
 import { Dice } from "../../faults/Dice.ts"
 import { misanswering } from "../../faults/Liar.ts"
 import { timeoutMs } from "../services/Workload.ts"
@@ -73,6 +78,33 @@ export const scattering = (own: ReplicatedClientService, { route }: Deployment):
     return yield* client.query(query, consistency)
   }, Effect.scoped),
 })
+
+/**
+ * The deployment as clients see it who are given only a balancer. That picks any member, even a dead one. A forwarded
+ * connection ends with the one to that member.
+ */
+export const behindBalancer = (deployment: Deployment, hidesNodes: boolean, dice: Dice): Deployment => {
+  const { checker, route } = deployment
+  const connectTo = (contact: View.Contact | undefined, listener: Listener) =>
+    ((contact && route().transportTo(contact)) ?? unreachable("the node")).connect(listener)
+  const connect = (listener: Listener) => connectTo(dice.shuffled(checker.latest.members)[0], listener)
+  const forwardedTo = (node: NodeId): Transport => ({
+    address: Urls.forwardedTo("balancer", node),
+    connect: (listener) => {
+      const hops: Array<() => void> = []
+      const close = () => hops.splice(0).forEach((closeHop) => closeHop())
+      const lost: Listener["lost"] = (problem) => {
+        close()
+        listener.lost(problem)
+      }
+      const opened = () => hops.push(connectTo(View.find(View.nodesOf(checker.latest), node), { ...listener, lost }))
+      hops.push(connect({ ...listener, opened, lost }))
+      return close
+    },
+  })
+  const transportTo = hidesNodes ? atClientPort(unreachable) : route().transportTo
+  return { ...deployment, route: () => ({ transports: [{ address: "balancer", connect, forwardedTo }], transportTo }) }
+}
 
 /** No client uses this id, so it ignores the answer. */
 const echoId = 2 ** 31 - 1

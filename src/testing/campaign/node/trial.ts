@@ -24,7 +24,7 @@ import { happen, lastRelease } from "./accidents.ts"
 import { type DeploymentConfig, foundersOf, membersOf } from "./config.ts"
 import { deploy, type Deployment, type Installation, type Software, usualProgram } from "./Deployment.ts"
 import { add, change, Operator, Recovery } from "./Operator.ts"
-import { echoing, FaultyTransport } from "./transports.ts"
+import { behindBalancer, echoing, FaultyTransport } from "./transports.ts"
 
 const [refused, lost, overtaken, repeated, late, deposed] = logFaultSituations
 
@@ -204,9 +204,11 @@ export const start = Effect.fnUntraced(function* (
   const founding = yield* Effect.forkScoped(found(operator))
   const setUp = yield* Effect.cached(Effect.andThen(Fiber.join(founding), grow(operator, initial)))
   if (config.founding === "calm") yield* setUp
-  failRows(operator, new Dice(yield* Random.Random))
+  const dice = new Dice(yield* Random.Random)
+  failRows(operator, dice)
+  const front = config.balancer ? behindBalancer(deployment, config.balancer === "hides the nodes", dice) : deployment
   const { callers, insist, knowsCluster, look } = loadOf(
-    config.clientLinks ? yield* overLinks(operator, config.clientLinks) : deployment,
+    config.clientLinks ? yield* overLinks(operator, config.clientLinks) : front,
   )
   const calling = yield* Effect.forEach(callers, (caller) => Effect.forkScoped(caller))
   const handovers = yield* startHandovers(site, config.resignEveryMs)

@@ -134,9 +134,10 @@ export class Clients {
   }
 
   /** Wraps a transport to count retried calls and lost connections. */
-  #watched({ address, connect }: Transport, sent: Sent): Transport {
+  #watched({ address, connect, forwardedTo }: Transport, sent: Sent): Transport {
     return {
       address,
+      forwardedTo: forwardedTo && ((node) => this.#watched(forwardedTo(node), sent)),
       connect: ({ lost, opened, responded, silent }) =>
         connect({
           responded,

@@ -38,6 +38,7 @@ const situations: { readonly [kind in Accident["kind"]]: NodeSituation } = {
   "second cluster": "a node of a second cluster with the same name and members that was refused",
   "interrupted command": "a command that was interrupted, and finished by itself",
   "corrected command": "a command that was corrected",
+  "moved member": "a member that moved to another address",
   "full node": "a call refused because a node was full",
   "long absence": "a node that caught up over a slow link, under reads",
   "last release": "a cluster that got its id after an upgrade from the last release",
