@@ -5,6 +5,7 @@ import { StateMachine } from "../../../src/replicated/machine/StateMachine.ts"
 import { depotSituations } from "../../../src/testing/builtin/deploys/DepotClients.ts"
 import { rolloutSituations } from "../../../src/testing/builtin/deploys/Rollouts.ts"
 import { machineSituations, setupOfDeploys } from "../../../src/testing/builtin/deploys/subject.ts"
+import { drawDayOfSeats } from "../../../src/testing/builtin/workloads/seats.ts"
 import { logFaultSituations } from "../../../src/testing/campaign/claims.ts"
 import { Day, deploys, keyValue, Plan, type Subject, withNodeCount } from "../../../src/testing/campaign/mod.ts"
 import { Knobs } from "../../../src/testing/simulation/Knobs.ts"
@@ -36,6 +37,18 @@ it.effect("days of deploys pass, and reach their situations", () =>
   ]))
 
 it.effect("days of any other service meet the mishaps of a log too", () => reach(keyValue(), logFaultSituations))
+
+it.effect("days of seats pass, and the model judges their imports and bookings", () =>
+  Effect.forEach(
+    [0, 1, 2],
+    Effect.fnUntraced(function* (seed) {
+      const { verdict } = yield* Day.live(
+        yield* Plan.plan({ ...deploys(), draw: drawDayOfSeats }, seed, { small: true }),
+      )
+      expect(verdict.violations).toEqual([])
+      expect(verdict.judged?.["a guarded call or an operator's request, against a model"]).toBeGreaterThan(3)
+    }),
+  ))
 
 it("deploys are refused where every replica runs the handlers", async () => {
   const { err } = await synod("simulate", "--service", "deploys", "--protocol", "pbft")

@@ -204,7 +204,9 @@ export const drawDayOfSeats: Effect.Effect<Setup> = Effect.gen(function* () {
       const [stage, operations] = [ignoringUndeclared(given), new Operations(model)]
       const clients = { ...clientsOf(operations, stage), recording: identity }
       const trial = yield* start(config, software, stage, (deployment) => loadOn(deployment, clients, config, stage))
-      return { ...trial, verdict: Effect.sync(() => operations.verdict()), told: () => operations.told() }
+      const told = () => operations.told()
+      const judged = () => ({ "a guarded call or an operator's request, against a model": told().operations.length })
+      return { ...trial, told, judged, verdict: Effect.sync(() => operations.verdict()) }
     }),
   )
 })

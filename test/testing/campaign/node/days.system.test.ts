@@ -65,6 +65,21 @@ it.effect.each([0, 100])(
     }),
 )
 
+it.effect.each(["hides the nodes", "beside the nodes"])(
+  "Clients are served through a balancer while each node crashes in turn: %s",
+  (balancer) =>
+    Effect.gen(function* () {
+      const strikes = [a, b, c].map((
+        node,
+        turn,
+      ) => ({ atMs: 2500 * turn, forMs: 2000, fault: { _tag: "Crash", node, disk: "kept" } } as const))
+      const texts = [`"balancer":"${balancer}"`, `"forwarded":0`, `"thinkMs":300`]
+      const verdict = yield* dayWith(keyValue(), texts, { faulty: [], strikes })
+      expect(verdict.violations).toEqual([])
+      expect(verdict.situations["a client that lost its connection to a node"]).toBeGreaterThan(0)
+    }),
+)
+
 it.effect("A stranger takes the only node's address only after the clients have found their cluster", () =>
   Effect.gen(function* () {
     const texts = [`"kind":"reused address"`, `"pauseMs":500}`, `"thinkMs":1000`]
