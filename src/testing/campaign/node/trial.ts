@@ -11,6 +11,7 @@ import {
   ProposalTimeout,
   type ReplicatedLogService,
 } from "../../../protocols/ReplicatedLog.ts"
+import { make, ReplicatedClient } from "../../../replicated/client/ReplicatedClient.ts"
 import { toPart } from "../../../replicated/machine/Chain.ts"
 import { isFounded } from "../../cluster/Site.ts"
 import { Dice } from "../../faults/Dice.ts"
@@ -22,7 +23,7 @@ import type { Situations } from "../Situations.ts"
 import type { Stage, Trial } from "../Subject.ts"
 import { happen, lastRelease } from "./accidents.ts"
 import { type DeploymentConfig, foundersOf, membersOf } from "./config.ts"
-import { deploy, type Deployment, type Installation, type Software, usualProgram } from "./Deployment.ts"
+import { deploy, type Deployment, type Installation, Probe, type Software, usualProgram } from "./Deployment.ts"
 import { add, change, Operator, Recovery } from "./Operator.ts"
 import { behindBalancer, echoing, FaultyTransport } from "./transports.ts"
 
@@ -187,6 +188,17 @@ const overLinks = Effect.fnUntraced(function* (
   return { ...deployment, route }
 })
 
+/** Adds a client that stays all day, and must still be served at its end. The load itself ends with new clients. */
+const withLastingClient = Effect.fnUntraced(
+  function* (load: Load, { route }: Deployment): Effect.fn.Return<Load, never, Scope.Scope> {
+    const { transports, transportTo } = route()
+    const client = yield* make(transports, { transportTo, timeout: "3 seconds" })
+    const { Read } = yield* Effect.provideService(Probe.client, ReplicatedClient, client)
+    const read = Effect.eventually(Effect.delay(Read(), "1 second"))
+    return { ...load, callers: [...load.callers, Effect.forever(read)], look: Effect.andThen(load.look, read) }
+  },
+)
+
 /** Starts the nodes, their operator and their load. */
 export const start = Effect.fnUntraced(function* (
   config: DeploymentConfig,
@@ -207,9 +219,9 @@ export const start = Effect.fnUntraced(function* (
   const dice = new Dice(yield* Random.Random)
   failRows(operator, dice)
   const front = config.balancer ? behindBalancer(deployment, config.balancer === "hides the nodes", dice) : deployment
-  const { callers, insist, knowsCluster, look } = loadOf(
-    config.clientLinks ? yield* overLinks(operator, config.clientLinks) : front,
-  )
+  const load = loadOf(config.clientLinks ? yield* overLinks(operator, config.clientLinks) : front)
+  const doRoutesChange = config.balancer !== undefined || config.accident?.kind === "moved member"
+  const { callers, insist, knowsCluster, look } = doRoutesChange ? yield* withLastingClient(load, front) : load
   const calling = yield* Effect.forEach(callers, (caller) => Effect.forkScoped(caller))
   const handovers = yield* startHandovers(site, config.resignEveryMs)
   const stopLoad = Fiber.interruptAll([...calling, ...handovers])
