@@ -208,6 +208,13 @@ export class Route implements LinkUser {
     }
   }
 
+  /** Callers may give up sooner than a node that is cut off. Its late refusals are then the only reason to leave it. */
+  late(link: Link, response: Response): void {
+    if (response._tag === "Unknown" || (response._tag === "Unavailable" && !response.isFinal && !response.isPause)) {
+      this.leave(link, `${link.address}: ${response.why ?? "the leader changed"}`, "busy")
+    }
+  }
+
   /** An answer came after a problem, so the search for a node is over. */
   private recover(): void {
     this.latestProblem = unexplained
@@ -272,7 +279,8 @@ export class Route implements LinkUser {
    * another leader.
    */
   private connectAfter(link: Link): void {
-    const others = [...this.links.slice(this.at + 1), ...this.links.slice(0, this.at)]
+    const { at, links } = this
+    const others = at === -1 ? links : [...links.slice(at + 1), ...links.slice(0, at)]
     others.slice(others.indexOf(link) + 1).find(({ isOpen, isSlow }) => !isOpen && !isSlow)?.open()
   }
 
@@ -473,6 +481,8 @@ export interface LinkUser {
   readonly lost?: (link: Link, problem: string | TokenRefused) => void
   /** A response to a request has come. */
   readonly take?: (link: Link, pending: PendingRequest, response: Response) => void
+  /** A response has come for which nobody waits any more. */
+  readonly late?: (link: Link, response: Response) => void
   /** A request was on a link that is lost. */
   readonly retry?: (pending: PendingRequest) => void
 }
@@ -639,13 +649,18 @@ export class Link {
   private take(response: Response): void {
     const asked = this.asked.get(response.id)
     // The caller has given up.
-    if (asked === undefined) return isLive(response) ? this.send?.(Unwatch({ id: response.id })) : undefined
+    if (asked === undefined) return this.takeLate(response)
     const { pending, user } = asked
     if (isLast(response)) {
       this.asked.delete(response.id)
       pending.at = undefined
     }
     user.take?.(this, pending, response)
+  }
+
+  private takeLate(response: Response): void {
+    if (isLive(response)) return this.send?.(Unwatch({ id: response.id }))
+    for (const user of this.users) user.late?.(this, response)
   }
 
   private lose(problem: string | TokenRefused): void {

@@ -87,6 +87,20 @@ it.effect("it stops being forwarded once a slow address of the leader opens", ()
     expect(ways).toEqual(["forwarded a", "given a"])
   })))
 
+it.effect("it dials a dead address once per heartbeat while the forwarded connection is silent", () =>
+  simulate(Effect.gen(function* () {
+    const { cluster, sticky } = yield* scripted
+    const dead = NodeId.make("dead")
+    cluster.down.add(dead)
+    yield* Effect.gen(function* () {
+      yield* increment
+      cluster.hang(a)
+      cluster.dialled.length = 0
+      yield* Effect.timeoutOption(increment, 2500)
+      expect(cluster.dialled).toEqual([dead, dead])
+    }).pipe(Effect.provide(ReplicatedClient.layer([cluster.transport(dead), sticky])))
+  })))
+
 /** Takes turns among its nodes, of which the first is faulty. As with a token, a connection takes two turns. */
 const roundRobin = (
   length: number,
