@@ -310,6 +310,13 @@ const scrapeAt = ({ on }: Site.Site, machine: NodeId, { violated }: Stage): Effe
     Effect.forever,
   )
 
+const monitor = Effect.fnUntraced(function* (site: Site.Site, config: DeploymentConfig, stage: Stage) {
+  for (const machine of machinesOf(config)) {
+    yield* Effect.forkScoped(watchAlarms(site, machine, stage))
+    if (config.isScraped) yield* Effect.forkScoped(scrapeAt(site, machine, stage))
+  }
+})
+
 /** Running machines. */
 export interface Deployment {
   readonly site: Site.Site
@@ -372,10 +379,7 @@ export const deploy = Effect.fnUntraced(function* (
   const reboot = (machine: NodeId, before: Effect.Effect<void>) =>
     Effect.uninterruptible(Effect.map(before, () => void fork(restart(machine))))
   const uninstall = (machine: NodeId) => Effect.sync(() => void installed.delete(machine))
-  for (const machine of machinesOf(config)) yield* Effect.forkScoped(watchAlarms(site, machine, stage))
-  for (const machine of config.isScraped ? machinesOf(config) : []) {
-    yield* Effect.forkScoped(scrapeAt(site, machine, stage))
-  }
+  yield* monitor(site, config, stage)
   const members = () => View.namesOf(checker.latest.members)
   return {
     site: { ...site, nodes: machinesOf(config), restart },
