@@ -28,7 +28,7 @@ import { Version } from "../version.ts"
 import { AddressBook } from "./AddressBook.ts"
 import * as Admissions from "./admission.ts"
 import * as Fixed from "./fixed.ts"
-import { awaitInvitation, latestOf, lookUp, type Reach } from "./lookUp.ts"
+import { awaitInvitation, invites, latestOf, lookUp, type Reach } from "./lookUp.ts"
 import * as MembershipRecord from "./MembershipRecord.ts"
 
 /** A node's place in its cluster, as far as its ports need to know it. Its members may be fixed. */
@@ -311,7 +311,7 @@ const findView = Effect.fnUntraced(function* (settings: Settings, stored: Stored
   const asks = join.length > 0 || (kept === undefined && (isLost || isEdited))
   const view = latestOf(asks ? (yield* lookUp(settings, reach, recorded?.cluster)).view : undefined, kept)
   // The node that invited this one may be down by now, and the others behind.
-  const isOutdated = join.length > 0 && kept === undefined && view !== undefined && !View.lists(view, settings.node)
+  const isOutdated = join.length > 0 && kept === undefined && view !== undefined && !invites(view, settings)
   if (isOutdated) return yield* awaitInvitation(settings, reach, recorded?.cluster)
   if (view !== undefined) return view.number > 1 || members.length === 0 ? view : undefined
   return members.length === 0 || (isLost && join.length > 0)

@@ -7,12 +7,13 @@ import { Effect, Result, Schedule } from "effect"
 import { invariant } from "../../internal/invariant.ts"
 import * as Identity from "../../model/Identity.ts"
 import * as Location from "../../model/Location.ts"
-import * as View from "../../model/View.ts"
+import type * as View from "../../model/View.ts"
 import { vetted } from "../../replicated/client/ClusterGuard.ts"
 import type { Transport } from "../../replicated/client/Transport.ts"
 import { ReplicatedClient } from "../../replicated/mod.ts"
 import type { Status } from "../../replicated/wire/messages.ts"
 import type { Settings } from "../settings/settings.ts"
+import { AddressBook } from "./AddressBook.ts"
 
 /** Reaches another node's port for clients, given as `HOST:PORT`. */
 export type Reach = (address: string) => Transport
@@ -50,14 +51,18 @@ export const lookUp = Effect.fnUntraced(function* (settings: Settings, reach: Re
   }
 })
 
-/** Asks until a view lists this node, and logs what it is waiting for. */
+/** A node on a new disk reports view 1 until it has caught up. That lists former founders too, without their addresses. */
+export const invites = (view: View.View, { members, node }: Settings): boolean =>
+  new AddressBook(view, members).listed.some(({ id }) => id === node)
+
+/** Asks until a view invites this node, and logs what it is waiting for. */
 export const awaitInvitation = Effect.fnUntraced(
   function* (settings: Settings, reach: Reach, known?: Identity.Lineage) {
     const { node } = settings
     let said = ""
     while (true) {
       const { problems, view } = yield* lookUp(settings, reach, known)
-      if (view !== undefined && View.lists(view, node)) return view
+      if (view !== undefined && invites(view, settings)) return view
       const why = view === undefined
         ? problems.join("; ") || "the nodes run a version whose members are fixed: upgrade them"
         : `the cluster does not list ${node} yet. Run: synod members add ${node}=HOST:PEER-PORT:CLIENT-PORT`
@@ -78,7 +83,7 @@ export const askStatus = (
   isBehind: (status: Status) => boolean = () => false,
 ): Effect.Effect<Status, string> => {
   const location = Location.parse(address)
-  if (location === undefined) return Effect.die(new Error(`the node ${node} has the address "${address}"`))
+  if (location === undefined) return Effect.fail(`the setting "members" does not say where ${node} is`)
   return Effect.flatMap(ReplicatedClient, ({ status }) => status).pipe(
     Effect.flatMap(([answer]) => {
       invariant(answer !== undefined, "a client of one node has reported no status")
