@@ -52,6 +52,8 @@ const compare = Effect.fnUntraced(function* (chosen: ReadonlyArray<Question>, wr
   yield* write
   const live = Object.fromEntries(chosen.map((one, at) => [at, (at % 3 === 0 ? Mirror : Board).live.Ask(one)]))
   const seen = yield* collect(Live.all({ ...live, expected: Twin.live.Expected() }))
+  // `caughtUp` waits only for open queries, and a write may end before their fiber has opened them.
+  yield* Effect.sleep(1)
   for (let step = 0; step < writes; step++) {
     yield* Effect.andThen(write, Effect.timeout(Live.caughtUp, "5 seconds"))
     const { expected, ...answers } = seen.at(-1) as { expected: ReadonlyArray<string>; [at: number]: unknown }
