@@ -208,7 +208,7 @@ export class Route implements LinkUser {
     }
   }
 
-  /** Callers may give up sooner than a node that is cut off. Its late refusals are then the only reason to leave it. */
+  /** Leaves a node that refuses a request after its timeout. Otherwise a client could stay at a cut-off node for good. */
   late(link: Link, response: Response): void {
     if (response._tag === "Unknown" || (response._tag === "Unavailable" && !response.isFinal && !response.isPause)) {
       this.leave(link, `${link.address}: ${response.why ?? "the leader changed"}`, "busy")
@@ -481,7 +481,7 @@ export interface LinkUser {
   readonly lost?: (link: Link, problem: string | TokenRefused) => void
   /** A response to a request has come. */
   readonly take?: (link: Link, pending: PendingRequest, response: Response) => void
-  /** A response has come for which nobody waits any more. */
+  /** A response has come after its caller gave up. */
   readonly late?: (link: Link, response: Response) => void
   /** A request was on a link that is lost. */
   readonly retry?: (pending: PendingRequest) => void

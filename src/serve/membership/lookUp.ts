@@ -51,7 +51,10 @@ export const lookUp = Effect.fnUntraced(function* (settings: Settings, reach: Re
   }
 })
 
-/** A node on a new disk reports view 1 until it has caught up. That lists former founders too, without their addresses. */
+/**
+ * Whether a view lists this node, and its address is known. A peer on a new disk reports view 1 until it has caught up,
+ * and that view lists removed founders without addresses.
+ */
 export const invites = (view: View.View, { members, node }: Settings): boolean =>
   new AddressBook(view, members).listed.some(({ id }) => id === node)
 

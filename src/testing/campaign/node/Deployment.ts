@@ -296,7 +296,7 @@ const watchAlarms = Effect.fnUntraced(function* ({ statusOf }: Site.Site, machin
   }
 })
 
-/** Reads the metrics of a node, as Prometheus does. Only a planted failure of its store may keep it from answering. */
+/** Reads the metrics of a node, as Prometheus does. A running node must answer, unless its store was made to fail. */
 const scrapeAt = ({ on }: Site.Site, machine: NodeId, { violated }: Stage): Effect.Effect<never> =>
   on(machine)(Effect.provideService(Replica.use(scrape), Metric.MetricRegistry, new Map())).pipe(
     Effect.map((text) =>
@@ -305,7 +305,7 @@ const scrapeAt = ({ on }: Site.Site, machine: NodeId, { violated }: Stage): Effe
     Effect.catchDefect((defect) =>
       Effect.sync(() => isPlanted(defect) || violated(`${machine} has no metrics: ${defect}`))
     ),
-    Effect.ignore,
+    Effect.catchTag("NodeDown", () => Effect.void),
     Effect.delay("3 seconds"),
     Effect.forever,
   )

@@ -80,8 +80,8 @@ export const scattering = (own: ReplicatedClientService, { route }: Deployment):
 })
 
 /**
- * The deployment as clients see it who are given only a balancer. That picks any member, even a dead one. A forwarded
- * connection ends with the one to that member.
+ * Gives clients only the address of a balancer, which picks any member, even a dead one. A forwarded connection breaks
+ * if either of its two hops does.
  */
 export const behindBalancer = (deployment: Deployment, hidesNodes: boolean, dice: Dice): Deployment => {
   const { checker, route } = deployment

@@ -188,7 +188,7 @@ const overLinks = Effect.fnUntraced(function* (
   return { ...deployment, route }
 })
 
-/** Adds a client that stays all day, and must still be served at its end. The load itself ends with new clients. */
+/** Adds a client that stays all day, and must still be served at the end. The other final checks use new clients. */
 const withLastingClient = Effect.fnUntraced(
   function* (load: Load, { route }: Deployment): Effect.fn.Return<Load, never, Scope.Scope> {
     const { transports, transportTo } = route()
