@@ -4,6 +4,7 @@
  * @module
  */
 import { Schema } from "effect"
+import { RefusalCode, type Unavailable as Refusal } from "../wire/messages.ts"
 import { Moved } from "../wire/partitions.ts"
 import { Position } from "../wire/watches.ts"
 
@@ -25,6 +26,8 @@ export class Unavailable extends Schema.TaggedError<Unavailable>()("Unavailable"
   mayTakeEffect: Schema.optionalKey(Schema.Boolean),
   /** The cluster has refused the call for now, and other nodes would too. */
   isRefused: Schema.optionalKey(Schema.Boolean),
+  /** The kind of that refusal. With "NoRoom", the call would add to a backlog that is full: let it drain first. */
+  code: Schema.optionalKey(RefusalCode),
   /** The client's scope has closed, so only another client can try again. */
   isClosed: Schema.optionalKey(Schema.Boolean),
   /** Another partition owns it. A client follows that by itself. */
@@ -44,9 +47,11 @@ export class Unavailable extends Schema.TaggedError<Unavailable>()("Unavailable"
   }
 }
 
+const isKnown = Schema.is(RefusalCode)
+
 /** The error for a final refusal. */
-export const refused = ({ moved, why }: { readonly why: string; readonly moved?: Moved | undefined }): Unavailable =>
-  new Unavailable({ problem: why, isRefused: true, ...moved && { moved } })
+export const refused = ({ code, moved, why }: Pick<Refusal, "code" | "moved" | "why">): Unavailable =>
+  new Unavailable({ problem: why, isRefused: true, ...isKnown(code) && { code }, ...moved && { moved } })
 
 /** The error of every request after the client's scope has closed. */
 export const clientClosed: Unavailable = new Unavailable({ problem: "the client is closed", isClosed: true })

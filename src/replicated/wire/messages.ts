@@ -183,6 +183,10 @@ export type NotLeader = typeof NotLeader.Type
 export const Leads = Message.make("Leads", { id: Count, leader: NodeId })
 export type Leads = typeof Leads.Type
 
+/** The refusals that programs can tell apart. With "NoRoom", the call would add to a backlog that is full. */
+export const RefusalCode = Schema.Literals(["NoRoom"])
+export type RefusalCode = typeof RefusalCode.Type
+
 /**
  * Nothing was done, for the reason in `why`. This ends a watch. The client tries again, here or at another node, unless
  * `isFinal` says that this would not help.
@@ -194,6 +198,8 @@ export const Unavailable = Message.make("Unavailable", {
   /** Only this request must wait, so the client asks again shortly, and keeps its node. */
   isPause: added.flag,
   moved: Schema.optional(Moved),
+  /** A `RefusalCode`. It may be any text, so that a client can still read the refusal of a later version. */
+  code: Schema.optional(Schema.String),
 })
 export type Unavailable = typeof Unavailable.Type
 

@@ -9,6 +9,7 @@ import * as ProblemDetails from "effect/http/ProblemDetails"
 import { actorsRoot } from "./actors.ts"
 import { root } from "./HttpService.ts"
 import * as Idempotency from "./idempotency.ts"
+import { noRoomStatus } from "./problems.ts"
 
 interface Example {
   /** Values for the path's parameters, and for those that a query must have. */
@@ -171,6 +172,10 @@ const refusal = (description: string, schema: Described, own: Described | undefi
   }
 }
 
+const retryAfter = { description: "Seconds to wait before the next try", schema: { type: "integer", minimum: 0 } }
+
+const withRetryAfter = (response: Described): Described => ({ ...response, headers: { "Retry-After": retryAfter } })
+
 const withRefusals = (path: string, operation: Described, schema: Described): Described => {
   const responses = Object(operation["responses"])
   const all: Readonly<Record<string, string>> = {
@@ -183,7 +188,8 @@ const withRefusals = (path: string, operation: Described, schema: Described): De
   const takesKey = JSON.stringify(responses[422] ?? null).includes("/KeyReusedProblem")
   const parameters = [...Object(operation["parameters"]).map(typed), ...takesKey ? [Idempotency.parameter] : []]
   const security = Object(operation["security"]).length > 0 ? operation["security"] : tokenOrNone
-  return { ...operation, parameters, security, responses: { ...responses, ...refusals } }
+  const noRoom = noRoomStatus in responses && { [noRoomStatus]: withRetryAfter(responses[noRoomStatus]) }
+  return { ...operation, parameters, security, responses: { ...responses, ...noRoom, ...refusals } }
 }
 
 /** Adds the token, these responses and the examples to the API's description. */

@@ -31,7 +31,7 @@ import {
   ownEndpointsOf,
   root,
 } from "./HttpService.ts"
-import { detailsOf, ofCalls, ofCluster, sentAsProblem } from "./problems.ts"
+import { detailsOf, ofCluster, ofProcedures, sentAsProblem } from "./problems.ts"
 import { watchHeaders, watchQuery } from "./procedures.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -71,7 +71,7 @@ const ofProcedure = (
     success: status === noContent
       ? HttpApiSchema.NoContent.annotate({ description: "Success" })
       : rpc.successSchema.pipe(HttpApiSchema.asJson(), HttpApiSchema.status(status)),
-    error: errorsOf([...failures, ...denials], isReadOnly ? ofCluster : ofCalls),
+    error: errorsOf([...failures, ...denials], isReadOnly ? ofCluster : ofProcedures),
   }).annotateMerge(Context.merge(
     OpenApi.annotations({
       summary: rpc._tag,

@@ -6,6 +6,7 @@
 import { STATUS_CODES } from "node:http"
 import { Schema, SchemaTransformation } from "effect"
 import * as HttpApiSchema from "effect/http-api/HttpApiSchema"
+import * as HttpServerResponse from "effect/http/HttpServerResponse"
 import * as ProblemDetails from "effect/http/ProblemDetails"
 import { ChangeRefused } from "../../model/Reconfiguration.ts"
 import * as client from "../../replicated/client/errors.ts"
@@ -47,7 +48,7 @@ export const sentAsProblem = <S extends Schema.Top>(body: S, status: number) =>
 /** A problem that describes an error and contains it. Clients may match its title, so a title never changes. */
 const problem = <E extends Described>(
   error: Schema.Codec<E, unknown>,
-  name: E["_tag"] | "KeyReused" | "Refused",
+  name: E["_tag"] | "KeyReused" | "Refused" | "NoRoom",
   status: number,
   title: string,
   identifier = `${name}Problem`,
@@ -108,6 +109,14 @@ export const ofCalls = [
   ...ofCluster,
 ] as const
 
+const NoRoom = client.Unavailable.check(Schema.makeFilter(({ code }) => code === "NoRoom"))
+
+/** The status of a call that would add to a full backlog. */
+export const noRoomStatus = 429
+
+/** The errors of calls of any service or actor. The first that matches counts. */
+export const ofProcedures = [problem(NoRoom, "NoRoom", noRoomStatus, "A backlog is full"), ...ofCalls] as const
+
 const Unconfirmed = client.Unavailable.check(Schema.makeFilter(({ mayTakeEffect }) => mayTakeEffect === true))
 
 /** The errors of changes of the members or the protocol. Nobody can take back a change that a node has proposed. */
@@ -116,12 +125,18 @@ export const ofChanges = [
   ...ofCluster,
 ] as const
 
-const encodeOfCluster = Schema.encodeSync(Schema.toCodecJson(Schema.Union(ofCalls)))
+const encodeOfCluster = Schema.encodeSync(Schema.toCodecJson(Schema.Union(ofProcedures)))
 const asProblem = Schema.decodeUnknownSync(ProblemDetails.Schema)
 
 /** The problem for an error of the node's client. */
 export const clusterProblemOf = (error: client.CallError): ProblemDetails.ProblemDetails =>
   asProblem(encodeOfCluster(error))
+
+/** The response for an error of the node's client. Nobody knows when a backlog has room again, so the wait is short. */
+export const clusterResponseOf = (error: client.CallError): HttpServerResponse.HttpServerResponse => {
+  const response = ProblemDetails.toResponse(clusterProblemOf(error))
+  return response.status === noRoomStatus ? HttpServerResponse.setHeader(response, "retry-after", "1") : response
+}
 
 /** A problem that has no type beyond its status. */
 export const blank = (status: number, detail: string): ProblemDetails.ProblemDetails => ({

@@ -36,7 +36,7 @@ import {
   root,
 } from "./HttpService.ts"
 import { callWithKey, type Versions } from "./idempotency.ts"
-import { blank, clusterProblemOf } from "./problems.ts"
+import { blank, clusterProblemOf, clusterResponseOf } from "./problems.ts"
 import { noJson, refusalOfBody, refusalOfHeaders } from "./refusals.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -151,7 +151,7 @@ const call = (
       ? Effect.map(client.query(asked, "linearizable"), ({ exit }) => exit)
       : callWithKey(client, versions, asked, headers),
     {
-      onFailure: (error) => ProblemDetails.toResponse(clusterProblemOf(error)),
+      onFailure: clusterResponseOf,
       onSuccess: (exit) => responseTo(service, endpoint, exit),
     },
   )

@@ -143,7 +143,7 @@ it.live("/openapi.json describes each procedure with its payload, its result and
     expect(description).toBe("Books a free seat.")
     expect(parameters).toMatchObject([{ name: "Idempotency-Key", in: "header" }])
     expect(requestBody.content["application/json"].schema.required).toEqual(["seat", "guest"])
-    expect(Object.keys(responses).join(" ")).toBe("204 400 401 403 404 409 413 415 421 422 500 502 503 504")
+    expect(Object.keys(responses).join(" ")).toBe("204 400 401 403 404 409 413 415 421 422 429 500 502 503 504")
     expect(responses[409].content[problem].schema.properties.title.enum).toEqual(["SeatTaken"])
     expect(paths["/v1/services/Theatre/Donate"].post.responses[200].content["application/json"].schema.type).toBe(
       "string",
