@@ -24,6 +24,7 @@ export { type EnqueuedJob, type SentMessage, TestActor, type TestActorService } 
 export { TestCluster, type TestClusterOptions, type TestClusterService, type TestNode } from "./cluster/TestCluster.ts"
 export { Cluster, Nemesis, Simulation } from "./simulation/mod.ts"
 export { NodeDown } from "./simulation/Cluster.ts"
+export { busyFor } from "./simulation/Processor.ts"
 export { Draw, Fault, Schedule as FaultSchedule } from "./faults/mod.ts"
 
 // Simulated days

@@ -14,9 +14,9 @@ export interface Timers {
    * Calls `callback` once, `delayMs` (0 or more) from now, unless cancelled first. Returns a function that cancels it.
    */
   readonly after: (delayMs: number, callback: () => void) => () => void
-  /** Stops a function that runs for too long. Virtual timers lack it, since their time stands still meanwhile. */
+  /** Stops a function that runs for too long. Virtual timers have it only on a node with time limits. */
   readonly within?: <A>(limitMs: number, run: () => A) => Option.Option<A>
-  /** Calls back once the running code has ended. Virtual timers lack it, since a simulation does not control microtasks. */
+  /** Calls back once the running code has ended. Virtual timers have it only on a node with time limits. */
   readonly soon?: (callback: () => void) => void
 }
 

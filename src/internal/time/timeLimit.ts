@@ -45,13 +45,28 @@ const caller = once(() => {
 /** A task of `safely` has at least this long to end. A longer time would let more of them pile up. */
 const marginOf = (limitMs: number): number => Math.min(Math.max(limitMs / 2, 50), 250)
 
-/** The function that is running under a limit: when its stop comes near, and the tasks that wait for its end. */
-let running: { readonly nearMs: number; readonly tasks: Array<() => void> } | undefined
+/** The function that is running under a limit: whether its stop is near, and the tasks that wait for its end. */
+let running: { readonly isNear: () => boolean; readonly tasks: Array<() => void> } | undefined
 
 /** Runs a task at once, unless a stop is near. Then it waits until the function has ended, and is dropped if that is stopped. */
 export const safely = (task: () => void): void => {
-  if (running === undefined || performance.now() < running.nearMs) task()
+  if (running === undefined || !running.isNear()) task()
   else running.tasks.push(task)
+}
+
+/** Tells `safely` of an attempt that a real or a simulated limit may stop. It returns nothing if it was stopped. */
+export const underLimit = <A>(isNear: () => boolean, attempt: () => Option.Option<A>): Option.Option<A> => {
+  const outer = running
+  const tasks: Array<() => void> = []
+  let result: Option.Option<A>
+  try {
+    running = { isNear, tasks }
+    result = attempt()
+  } finally {
+    running = outer
+  }
+  if (Option.isSome(result)) tasks.forEach(safely)
+  return result
 }
 
 /** The console of a function under a limit. On Node, a stop within `console.log` would silence the process for good. */
@@ -67,27 +82,30 @@ const safeConsoleOf = memoizeLast((own: Console) =>
   })
 )
 
-/** Returns the result of a function, or nothing if its time was up. Each call starts a thread. In a web page there is no limit. */
-export const within = <A>(limitMs: number, run: () => A): Option.Option<A> => {
-  if (!hasBuiltins) return Option.some(run())
-  const [outer, resetGlobals, untilMs] = [running, markGlobals(globalThis), performance.now() + limitMs]
-  const [tasks, { console }] = [new Array<() => void>(), globalThis]
+const attempt = <A>(limitMs: number, run: () => A): Option.Option<A> => {
+  const resetGlobals = markGlobals(globalThis)
+  const untilMs = performance.now() + limitMs
+  const { console } = globalThis
   let result = Option.none<A>()
   const keep = (value: A) => {
     // After that, native code may have turned the stop into an error that the function has caught.
     if (performance.now() < untilMs + graceMs) result = Option.some(value)
   }
   try {
-    running = { nearMs: untilMs - marginOf(limitMs), tasks }
     Reflect.set(globalThis, "console", safeConsoleOf(console))
     caller()(() => keep(run()), limitMs)
   } catch (error) {
     if (!Predicate.hasProperty(error, "code") || error.code !== "ERR_SCRIPT_EXECUTION_TIMEOUT") throw error
   } finally {
-    running = outer
     Reflect.set(globalThis, "console", console)
   }
   if (Option.isNone(result)) resetGlobals()
-  else tasks.forEach(safely)
   return result
+}
+
+/** Returns the result of a function, or nothing if its time was up. Each call starts a thread. In a web page there is no limit. */
+export const within = <A>(limitMs: number, run: () => A): Option.Option<A> => {
+  if (!hasBuiltins) return Option.some(run())
+  const nearMs = performance.now() + limitMs - marginOf(limitMs)
+  return underLimit(() => performance.now() >= nearMs, () => attempt(limitMs, run))
 }

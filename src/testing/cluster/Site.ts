@@ -48,6 +48,7 @@ import { SqliteDisk } from "../../storage/sqlite/serve.ts"
 import { NodeDown } from "../simulation/Cluster.ts"
 import { Gate } from "../simulation/Hardware.ts"
 import { Cluster } from "../simulation/mod.ts"
+import { OwnProcessor } from "../simulation/Processor.ts"
 import * as SimulatedKeys from "./keys.ts"
 import * as Peers from "./peers.ts"
 import type { Outcome, PeerPort, PortRegistry } from "./peers.ts"
@@ -157,6 +158,8 @@ export interface Program
   readonly settings: Server.Settings
   /** Overrides references of the node, such as its memory. */
   readonly references: Context.Context<never>
+  /** Whether the node queues its reads and runs handlers under time limits, as a real one does. Default: false. */
+  readonly timeLimits?: boolean
   /** Stands between the node and its handshakes. */
   readonly admission?: (own: Admission) => Admission
 }
@@ -202,19 +205,31 @@ const untilCrash = (reach: Reach, gate: Gate): Reach => (address) => ({
     reach(address).connect({
       ...listener,
       opened: (node, send, cluster) =>
-        listener.opened(node, (request) => gate.hasCrashed ? undefined : send(request), cluster),
+        listener.opened(
+          node,
+          (request) => gate.hasCrashed ? undefined : gate.processor.emit(() => send(request)),
+          cluster,
+        ),
     }),
+})
+
+/** The timers of a node, with all that a real host's have. */
+const withTimeLimits = ({ after }: Timers, { processor }: Gate): Timers => ({
+  after,
+  within: processor.within,
+  soon: (task) => after(0, task),
 })
 
 /** Runs the server until it fails. It starts an empty disk as the manual says. */
 const serve = Effect.fnUntraced(
   function* (program: Program, host: Host, own: ProcessDisk, serves: (services: Context.Context<Services>) => void) {
-    const { admission = (same) => same, node, references, settings, ...options } = program
+    const { admission = (same) => same, node, references, settings, timeLimits = false, ...options } = program
     const { isReplaced, registry } = host
     const machine = yield* Effect.context<Network>()
     const [wire, gate] = [Context.get(machine, Network), Context.get(machine, Scheduler.Scheduler)]
     invariant(gate instanceof Gate, "a process runs on simulated hardware")
     const reach = untilCrash(host.reach, gate)
+    const timers = Context.get(machine, Timers)
     const { disk, isEmpty } = yield* own.mounted
     const kind: Settings["disk"] = !isEmpty || settings.join !== undefined
       ? "existing"
@@ -254,6 +269,7 @@ const serve = Effect.fnUntraced(
       Context.add(RouterModule, Effect.succeed(OwnRouter)),
       Context.add(PartitionsModule, Effect.succeed(Partitions)),
       Context.add(MaxMemoryBytes, maxBytes),
+      Context.add(Timers, timeLimits ? withTimeLimits(timers, gate) : timers),
       Context.merge(references),
     )
     yield* Effect.provideContext(Layer.build(Server.layer({ ...options, settings: all, onFailure })), surroundings)
@@ -361,11 +377,14 @@ export const transport = (
     })
     // Runs on the node, so a paused node reads nothing.
     const talk = Effect.gen(function* () {
-      const { connect, identity } = yield* Replica
+      const services = yield* Effect.context<Replica>()
+      const { connect, identity } = Context.get(services, Replica)
+      const processor = Context.get(services, OwnProcessor)
+      invariant(processor !== undefined, "a replica runs on simulated hardware")
       const queue = yield* Queue.unbounded<Sent>()
       sent = queue
       const connection = yield* Effect.acquireRelease(
-        Effect.sync(() => connect((response) => isOver ? undefined : responded(response))),
+        Effect.sync(() => connect((response) => processor.emit(() => isOver ? undefined : responded(response)))),
         ({ close }) => Effect.sync(close),
       )
       // As the welcome on a WebSocket does. The first ping has left before anybody could hear it.

@@ -25,6 +25,7 @@ import type { Services } from "../../serve/services.ts"
 import { awaitSplit, beginSplit } from "../../services/partitions/operator.ts"
 import { Events } from "../simulation/Events.ts"
 import type { Cluster } from "../simulation/mod.ts"
+import { forFree } from "../simulation/Processor.ts"
 import { startFreeRun } from "../simulation/Run.ts"
 import * as SimulatedKeys from "./keys.ts"
 import * as Site from "./Site.ts"
@@ -71,8 +72,12 @@ class Agreement {
 
   #compare({ batches, services }: StateMachine, batch: Batch, own: Outcome): void {
     if (this.difference !== undefined) return
-    this.#reference ??= new this.#Reference(Array.from(services.values(), (one) => one.service), () => {}, () => {})
-    if (batches > this.#reference.batches) this.#reference.apply(batch)
+    const reference = this.#reference ??= new this.#Reference(
+      Array.from(services.values(), (one) => one.service),
+      () => {},
+      () => {},
+    )
+    if (batches > reference.batches) forFree(() => reference.apply(batch))
     const expected = this.#outcomes[batches - 1]
     if (expected === undefined) throw new Error(`a replica has applied batch ${batches} before the earlier ones`)
     const part = [...own.keys(), ...expected.keys()].find((part) =>
@@ -176,6 +181,8 @@ export interface TestClusterOptions
   readonly protocol?: string
   /** Decides how fibers interleave, and what `Random` draws. Default: 1. Inside `Simulation.run`, that seed decides. */
   readonly seed?: number | string
+  /** Whether time limits apply to the time that handlers take with `busyFor`, as on a real node. Default: false. */
+  readonly timeLimits?: boolean
   /** How many partitions share the actors. `other("partition-1")` and so on give their nodes. Default: 1. */
   readonly partitions?: number
   /**
@@ -374,6 +381,7 @@ const startAll = Effect.fnUntraced(
 
 const ofEach: Forms<OneCluster> = {
   protocol: "string",
+  timeLimits: "boolean",
   services: "array",
   protocols: "array",
   singletons: "any",

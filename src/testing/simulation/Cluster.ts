@@ -135,7 +135,7 @@ class Incarnation<R> {
   #gateNetwork(network: NetworkService): NetworkService {
     return {
       send: (envelope) => {
-        if (this.isAlive) network.send(envelope)
+        if (this.isAlive) this.#gate.processor.emit(() => network.send(envelope))
       },
       attach: (node, deliver) =>
         network.attach(node, (envelope) => {

@@ -1,5 +1,5 @@
 /**
- * The simulated hardware that a node runs on: its own clocks and disk, and a processor that can be paused.
+ * The simulated hardware that a node runs on: its own clocks and disk, and a processor that can be busy or paused.
  *
  * @module
  */
@@ -9,6 +9,7 @@ import { Timers } from "../../internal/time/Timers.ts"
 import { edgesOf } from "../faults/skew.ts"
 import { ActiveSet } from "./ActiveSet.ts"
 import { Disk } from "./Disk.ts"
+import { OwnProcessor, Processor, type Surroundings } from "./Processor.ts"
 import * as VirtualClock from "./VirtualClock.ts"
 
 interface Timer {
@@ -101,7 +102,8 @@ class HardwareClock implements Timers {
 type Task = () => void
 
 /**
- * The gate between a running node and its simulated world. While it is shut, nothing on the node runs.
+ * The gate between a running node and its simulated world. It is shut while the node is paused or its processor is busy,
+ * and then nothing on the node runs.
  *
  * It schedules the node's fibers, on top of the world's scheduler. While the gate is shut, it keeps ready tasks,
  * incoming messages and expired timers, and releases them all when it opens. A fiber that runs when the gate shuts
@@ -109,57 +111,84 @@ type Task = () => void
  */
 export class Gate implements Scheduler.Scheduler, Scheduler.SchedulerDispatcher {
   readonly executionMode: "sync" | "async"
+  readonly processor: Processor
   readonly #scheduler: Scheduler.Scheduler
   readonly #dispatcher: Scheduler.SchedulerDispatcher
   /** Whether the node has crashed. Its finalizers still run, and must reach nothing. */
   hasCrashed = false
-  #isShut = false
+  #isPaused = false
   #tasks: Array<readonly [task: Task, priority: number]> = []
   #arrived: Array<Task> = []
   #expired: Array<Task> = []
 
-  constructor(scheduler: Scheduler.Scheduler) {
+  constructor(scheduler: Scheduler.Scheduler, world: Surroundings) {
     this.executionMode = scheduler.executionMode
+    this.processor = new Processor(world, () => this.#release())
     this.#scheduler = scheduler
     this.#dispatcher = scheduler.makeDispatcher()
   }
 
   get isShut(): boolean {
-    return this.#isShut
+    return this.#isPaused || this.processor.isBusy
   }
 
   /** Delivers a message, now or when the gate opens. Waiting messages keep their order. */
   arrive(deliver: Task): void {
-    if (this.#isShut) this.#arrived.push(deliver)
-    else deliver()
+    if (this.isShut) this.#arrived.push(deliver)
+    else this.processor.run(deliver)
   }
 
   /** Runs a timer's callback, now or when the gate opens. Waiting callbacks keep their order. */
   ring(callback: Task): void {
-    if (this.#isShut) this.#expired.push(callback)
-    else callback()
+    if (this.isShut) this.#expired.push(callback)
+    else this.processor.run(callback)
   }
 
   shut(): void {
-    this.#isShut = true
+    this.#isPaused = true
   }
 
   open(): void {
-    if (!this.#isShut) return
-    this.#isShut = false
+    if (!this.#isPaused) return
+    this.#isPaused = false
+    this.#release()
+  }
+
+  /** Opens for good, so that the remaining fibers of the node can finish. */
+  crash(): void {
+    const wasShut = this.isShut
+    this.hasCrashed = true
+    this.#isPaused = false
+    this.processor.crash()
+    if (wasShut) this.#release()
+  }
+
+  #release(): void {
+    if (this.isShut) return
     const [tasks, arrived, expired] = [this.#tasks, this.#arrived, this.#expired]
     this.#tasks = []
     this.#arrived = []
     this.#expired = []
-    for (const [task, priority] of tasks) this.#dispatcher.scheduleTask(task, priority)
+    for (const [task, priority] of tasks) this.scheduleTask(task, priority)
     // The seed decides whether the node first notices the messages or the passage of time, as with all ready tasks.
-    this.#dispatcher.scheduleTask(() => arrived.forEach((deliver) => this.arrive(deliver)), 0)
-    this.#dispatcher.scheduleTask(() => expired.forEach((callback) => this.ring(callback)), 0)
+    this.#dispatcher.scheduleTask(() => arrived.forEach((deliver) => this.#start(deliver, this.#arrived)), 0)
+    this.#dispatcher.scheduleTask(() => expired.forEach((callback) => this.#start(callback, this.#expired)), 0)
+  }
+
+  /** As in one turn of an event loop, all that was ready gets its turn, even after another task has taken time. */
+  #start(task: Task, waiting: Array<Task>): void {
+    if (this.#isPaused || this.processor.hangs) waiting.push(task)
+    else this.processor.run(task)
   }
 
   scheduleTask(task: Task, priority: number): void {
-    if (this.#isShut) this.#tasks.push([task, priority])
-    else this.#dispatcher.scheduleTask(task, priority)
+    if (this.isShut) this.#tasks.push([task, priority])
+    else this.#dispatcher.scheduleTask(() => this.#runTask(task, priority), priority)
+  }
+
+  #runTask(task: Task, priority: number): void {
+    if (this.processor.hangs) this.#tasks.push([task, priority])
+    else this.processor.run(task)
   }
 
   flush(): void {
@@ -172,7 +201,7 @@ export class Gate implements Scheduler.Scheduler, Scheduler.SchedulerDispatcher 
 
   /** Does not interrupt a fiber that runs when the gate shuts: an effect that ends it would wait for ever. */
   shouldYield(fiber: Fiber.Fiber<unknown, unknown>): boolean {
-    return !this.#isShut && this.#scheduler.shouldYield(fiber)
+    return !this.isShut && this.#scheduler.shouldYield(fiber)
   }
 }
 
@@ -184,7 +213,7 @@ export interface Hardware {
   readonly another: () => Hardware
   /** Pauses the node. Returns a function that ends this pause; the node then continues where it stopped. */
   readonly pause: () => () => void
-  /** Ends all pauses. */
+  /** Ends all pauses, and lets a processor that hangs go on. */
   readonly resume: () => void
   /** Opens a gate for a node that starts now. The previous life must have ended. */
   readonly openLife: () => Gate
@@ -208,8 +237,10 @@ interface Parts {
 const assemble = (parts: Parts): Hardware => {
   const { random, scheduler, syncTime, timers, world } = parts
   const trueMs = () => monotonicMs(world)
-  const clock = new HardwareClock(trueMs, timers)
   let life: Gate | undefined
+  const clock = new HardwareClock(() => life?.processor.nowMs ?? trueMs(), {
+    after: (delayMs, callback) => timers.after(delayMs + (life?.processor.aheadMs ?? 0), callback),
+  })
   const pauses = new ActiveSet<true>((all) => all.length > 0 ? life?.shut() : life?.open())
 
   return {
@@ -217,25 +248,32 @@ const assemble = (parts: Parts): Hardware => {
     disk: new Disk(syncTime, random),
     another: () => assemble(parts),
     pause: () => pauses.begin(true),
-    resume: () => pauses.endAll(),
+    resume: () => {
+      pauses.endAll()
+      life?.processor.release()
+    },
     openLife: () => {
-      life = new Gate(scheduler)
+      life = new Gate(scheduler, { worldMs: trueMs, after: timers.after })
       if (pauses.isAny) life.shut()
       return life
     },
     endLife: (gate) => {
       if (life === gate) life = undefined
-      gate.hasCrashed = true
-      gate.open()
+      gate.crash()
     },
     surroundings: (gate) => {
+      const read = (which: "monotonicMs" | "wallMs") => () => {
+        gate.processor.throwIfStopped()
+        return clock[which]
+      }
       const own = VirtualClock.make({
-        monotonicMs: () => clock.monotonicMs,
-        wallMs: () => clock.wallMs,
+        monotonicMs: read("monotonicMs"),
+        wallMs: read("wallMs"),
         readyAfter: (delayMs, task) => clock.after(delayMs, () => gate.scheduleTask(task, 0)),
       })
       return Context.make(Scheduler.Scheduler, gate).pipe(
         Context.add(Clock.Clock, own),
+        Context.add(OwnProcessor, gate.processor),
         Context.add(Timers, { after: (delayMs, callback) => clock.after(delayMs, () => gate.ring(callback)) }),
       )
     },

@@ -1,0 +1,190 @@
+/**
+ * The processor of a simulated node. Code takes no virtual time, unless it calls `busyFor`.
+ *
+ * Code cannot be left half way, to let the world move on. So the node's clocks run ahead at once, and the node then stands
+ * still until the world has caught up. What it sends meanwhile leaves at the time that its own clock has shown.
+ *
+ * @module
+ */
+import { Context, Duration, Fiber, Option } from "effect"
+import { invariant } from "../../internal/invariant.ts"
+import { underLimit } from "../../internal/time/timeLimit.ts"
+import type { Timers } from "../../internal/time/Timers.ts"
+
+type Task = () => void
+
+/** What a processor takes from its world. */
+export interface Surroundings {
+  /** The true time of the world. */
+  readonly worldMs: () => number
+  readonly after: Timers["after"]
+}
+
+/** The processor of the node to which a fiber belongs. */
+export const OwnProcessor: Context.Reference<Processor | undefined> = Context.Reference<Processor | undefined>(
+  "synod/simulation/OwnProcessor",
+  { defaultValue: () => undefined },
+)
+
+/** The processor whose task is running. Handlers need it, since their fibers have none of their node's services. */
+let current: Processor | undefined
+
+let isFree = false
+
+const stopped = () => new Error("the simulated processor has stopped this code")
+
+/** The processor of a node, from one start to its next crash. */
+export class Processor {
+  readonly #world: Surroundings
+  readonly #onIdle: () => void
+  /** A busy processor is ahead of the world. One that hangs runs code without an end, and without a time limit. */
+  #state: "idle" | "busy" | "hangs" | "crashed" = "idle"
+  /** The true time up to which it has worked. */
+  #untilMs = 0
+  #cancelWait = () => {}
+  /** The true time at which the running code is stopped. */
+  #deadlineMs = Infinity
+  #isStopped = false
+  readonly #outgoing: Array<Task> = []
+
+  /** Calls `onIdle` whenever the world has caught up. */
+  constructor(world: Surroundings, onIdle: () => void) {
+    this.#world = world
+    this.#onIdle = onIdle
+  }
+
+  get isBusy(): boolean {
+    return this.#state === "busy" || this.#state === "hangs"
+  }
+
+  get hangs(): boolean {
+    return this.#state === "hangs"
+  }
+
+  /** The true time that its code has reached. */
+  get nowMs(): number {
+    return Math.max(this.#world.worldMs(), this.#untilMs)
+  }
+
+  /** How far that is ahead of the world. */
+  get aheadMs(): number {
+    return this.isBusy ? this.nowMs - this.#world.worldMs() : 0
+  }
+
+  /** Runs a task of its node. */
+  run<A>(task: () => A): A {
+    const outer = current
+    current = this
+    try {
+      return task()
+    } finally {
+      current = outer
+    }
+  }
+
+  /** Takes this much time. Throws if the code is stopped first, or would never go on. */
+  spend(ms: number): void {
+    this.throwIfStopped()
+    if (this.#state === "crashed" || ms === 0) return
+    const endMs = this.nowMs + ms
+    this.#isStopped = endMs > this.#deadlineMs
+    this.#workUntil(Math.min(endMs, this.#deadlineMs))
+    if (this.#isStopped || endMs === Infinity) throw stopped()
+  }
+
+  /** Code can catch a simulated stop, unlike a real one. So the node's clocks call this, until `within` has returned. */
+  throwIfStopped(): void {
+    if (this.#isStopped) throw stopped()
+  }
+
+  /** Returns the result of a function, or nothing if it has spent more than the limit. Then only the limit is spent. */
+  readonly within = <A>(limitMs: number, run: () => A): Option.Option<A> => {
+    const outerMs = this.#deadlineMs
+    const ownMs = this.nowMs + limitMs
+    return underLimit(() => this.#isStopped, () => {
+      this.#deadlineMs = Math.min(outerMs, ownMs)
+      try {
+        const result = this.run(run)
+        this.throwIfStopped()
+        return Option.some(result)
+      } catch (error) {
+        if (!this.#isStopped || outerMs <= ownMs) throw error
+        this.#isStopped = false
+        return Option.none()
+      } finally {
+        this.#deadlineMs = outerMs
+      }
+    })
+  }
+
+  /** Lets something leave the node, once the world has reached the node's time. A crash before then drops it. */
+  emit(send: Task): void {
+    if (this.#state === "hangs") return
+    if (this.#state !== "busy" && this.#outgoing.length === 0) return send()
+    this.#outgoing.push(send)
+    this.#world.after(this.aheadMs, () => {
+      const next = this.#outgoing.shift()
+      invariant(next !== undefined, "each timer has something to send")
+      if (this.#state !== "crashed") next()
+    })
+  }
+
+  /** Lets a processor that hangs go on, so that its node can end. */
+  release(): void {
+    if (this.#state === "hangs") this.#becomeIdle()
+  }
+
+  /** Ends its work for good. The finalizers of its node take no time. */
+  crash(): void {
+    this.#cancelWait()
+    this.#state = "crashed"
+  }
+
+  #workUntil(untilMs: number): void {
+    this.#cancelWait()
+    if (untilMs === Infinity || this.#state === "hangs") {
+      this.#state = "hangs"
+      return
+    }
+    this.#state = "busy"
+    this.#untilMs = untilMs
+    this.#cancelWait = this.#world.after(this.aheadMs, () => this.#becomeIdle())
+  }
+
+  #becomeIdle(): void {
+    this.#state = "idle"
+    this.#onIdle()
+  }
+}
+
+/**
+ * Takes this much of the processor of a simulated node, as a loop would. Call it in a handler, a query or a job. The node's
+ * clocks advance, and it neither sends nor receives meanwhile, so it may lose its leadership. A time limit stops the call.
+ * Without one, `Infinity` hangs the node until it is restarted. Outside a simulated node, it does nothing.
+ *
+ * @example
+ * ```ts
+ * import { busyFor } from "@synod/synod/testing"
+ *
+ * const handlers = {
+ *   *Resize() {
+ *     busyFor("300 millis")
+ *   },
+ * }
+ * ```
+ */
+export const busyFor = (duration: Duration.Input): void => {
+  const processor = isFree ? undefined : Fiber.getCurrent()?.getRef(OwnProcessor) ?? current
+  processor?.spend(Duration.toMillis(duration))
+}
+
+/** Runs code that only watches a node, and so costs it no time. */
+export const forFree = <A>(run: () => A): A => {
+  const outer = isFree
+  isFree = true
+  try {
+    return run()
+  } finally {
+    isFree = outer
+  }
+}
