@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { ReadOnly, ReplicatedService } from "@synod/synod"
+import { callerId, ReadOnly, ReplicatedService } from "@synod/synod"
 import { Simulation, TestCluster } from "@synod/synod/testing"
 import { Console, Context, Effect, Layer, Schema } from "effect"
 import { Rpc, RpcClient, RpcGroup, RpcMiddleware } from "effect/rpc"
@@ -25,7 +25,7 @@ const Tickets = ReplicatedService.make("Tickets", {
 })
 
 class Unauthorized extends Schema.TaggedError<Unauthorized>()("Unauthorized", {}) {}
-class Caller extends Context.Service<Caller, { readonly name: string }>()("Caller") {}
+class Caller extends Context.Service<Caller, { readonly name: string; readonly locale: string }>()("Caller") {}
 class Auth extends RpcMiddleware.Service<Auth, { provides: Caller }>()("Auth", { error: Unauthorized }) {}
 
 const Book = ReplicatedService.make("Book", {
@@ -36,7 +36,7 @@ const Book = ReplicatedService.make("Book", {
       success: Schema.String,
     }),
   ).middleware(Auth),
-  provided: { Caller: Schema.Struct({ name: Schema.String }) },
+  provided: { Caller: Schema.Struct({ name: callerId(Schema.String), locale: Schema.String }) },
   open: true,
   state: Schema.Int,
   initial: 0,
@@ -54,7 +54,7 @@ const AuthLive = Layer.effect(
     Effect.gen(function* () {
       const name = yield* Effect.orDie(Holder({ ticket: headers["x-ticket"] ?? "" }))
       if (name === null) return yield* new Unauthorized()
-      return yield* Effect.provideService(handler, Caller, { name })
+      return yield* Effect.provideService(handler, Caller, { name, locale: headers["accept-language"] ?? "en" })
     })),
 )
 
@@ -66,7 +66,8 @@ const visit = Effect.gen(function* () {
   const headers = { "x-ticket": "7f3a" }
   yield* Console.log(`without a ticket: ${(yield* Effect.flip(Sign(entry)))._tag}`)
   yield* Console.log(yield* Sign(entry, { headers }))
-  yield* Console.log(`again: ${yield* RpcClient.withHeaders(Sign(entry), headers)}`)
+  const inGerman = { ...headers, "accept-language": "de" }
+  yield* Console.log(`again: ${yield* RpcClient.withHeaders(Sign(entry), inGerman)}`)
 })
 
 await Effect.runPromise(Simulation.run(Effect.provide(visit, TestCluster.layer({ services })), { seed: 1 }))

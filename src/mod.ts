@@ -36,6 +36,7 @@ export * as Invariant from "./replicated/Invariant.ts"
 export * as Table from "./model/Table.ts"
 export type { TaggedErrorClass } from "./internal/TaggedError.ts"
 export { Internal, NeedsToken, NonTransactional, TimeLimit } from "./replicated/machine/annotations.ts"
+export { callerId } from "./replicated/machine/callers/callerId.ts"
 export * as Migration from "./replicated/machine/deploy/Migration.ts"
 export { ReadOnly } from "./replicated/machine/annotations.ts"
 

@@ -26,7 +26,12 @@ export class Unavailable extends Schema.TaggedError<Unavailable>()("Unavailable"
   mayTakeEffect: Schema.optionalKey(Schema.Boolean),
   /** The cluster has refused the call for now, and other nodes would too. */
   isRefused: Schema.optionalKey(Schema.Boolean),
-  /** The kind of that refusal. With "NoRoom", the call would add to a backlog that is full: let it drain first. */
+  /**
+   * The kind of that refusal.
+   *
+   * - "NoRoom": the call would add to a backlog that is full. Let it drain first.
+   * - "CallerChanged": its key was used before a deploy changed the fields of callers, perhaps by this caller.
+   */
   code: Schema.optionalKey(RefusalCode),
   /** The client's scope has closed, so only another client can try again. */
   isClosed: Schema.optionalKey(Schema.Boolean),

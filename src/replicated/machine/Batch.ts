@@ -32,6 +32,17 @@ export const takeDecoded = (call: Call): Exit.Exit<unknown> | undefined => {
   return Exit.succeed(payload)
 }
 
+/** The key of what a leader needs to name the keys of a call as older versions of Synod do. */
+export const naming: unique symbol = Symbol("naming")
+
+/** It holds the keys as the client chose them, so it never leaves the leader. */
+export interface Naming {
+  /** The name that the key at this index has for a caller with these values. */
+  readonly of: (values: Provided.Values, at: number) => string
+  /** The caller as the members with such versions would describe it. */
+  readonly atOlderMembers: ReadonlyArray<Provided.Values>
+}
+
 /** A command in a session. See `Call` in `wire/messages.ts`. */
 export interface Call {
   readonly _tag: "Call"
@@ -44,13 +55,16 @@ export interface Call {
   [decoded]?: unknown
   /** What middleware has provided. Absent if the procedure has none. */
   readonly provided?: Provided.Values | undefined
+  /** The owner of its answer, if that is not made of `provided` alone. */
+  readonly owner?: string | undefined
+  [naming]?: Naming
   /** The keys under which the answer is remembered. The first one that is known decides. */
   readonly keys?: ReadonlyArray<Key> | undefined
   /** The transaction that it belongs to. Then the procedure may also be a read-only one. */
   readonly transaction?: Ticket | undefined
   readonly isLocal?: boolean | undefined
 }
-export const Call: Message.Message<Omit<Call, typeof decoded>> = Message.make("Call", {
+export const Call: Message.Message<Omit<Call, typeof decoded | typeof naming>> = Message.make("Call", {
   session: Schema.String,
   request: Schema.Natural,
   settled: Schema.Natural,
@@ -58,6 +72,7 @@ export const Call: Message.Message<Omit<Call, typeof decoded>> = Message.make("C
   procedure: Schema.String,
   payload: CheckedJson,
   provided: Schema.optionalKey(Provided.Values),
+  owner: Schema.optionalKey(Schema.String),
   keys: Schema.optionalKey(Schema.Array(Key)),
   transaction: Schema.optionalKey(Ticket),
   isLocal: Schema.optionalKey(Schema.Boolean),

@@ -22,6 +22,7 @@ import {
   takeDecoded,
   tooManySessions,
 } from "./Batch.ts"
+import { aliasesOf, recogniseAtLeader } from "./callers/repeats.ts"
 import type { Frame } from "./Frame.ts"
 import type { InnerCalls } from "./InnerCalls.ts"
 import { MachineState } from "./MachineState.ts"
@@ -254,7 +255,9 @@ export abstract class Evaluator extends MachineState {
    * Repeats the answer that the session or the key of a call has. Otherwise it schedules the call, and keeps its
    * answer.
    */
-  private callOnce(entry: Call, seed: number): Answer {
+  private callOnce(call: Call, seed: number): Answer {
+    const entry = recogniseAtLeader(this, call)
+    if (entry._tag !== "Call") return entry
     const { keys, request, session, settled } = entry
     const owner = ownerOf(entry)
     if (this.sessions.isBehind(session, this.nowMs, settled)) this.write({ _tag: "Used", session, settled })
@@ -266,7 +269,9 @@ export abstract class Evaluator extends MachineState {
     if (remembered === "reused" || remembered === "no room") return refusals[remembered]
     const kept = remembered === "new" ? this.schedule(entry, seed) : measure(request, remembered, owner)
     if ("_tag" in kept) return kept
-    for (const key of fresh) this.write({ _tag: "Remembered", key, exit: kept.exit, length: kept.length })
+    for (const key of [...fresh, ...aliasesOf(this, entry, fresh)]) {
+      this.write({ _tag: "Remembered", key, exit: kept.exit, length: kept.length })
+    }
     return this.keepAnswer(session, kept)
   }
 

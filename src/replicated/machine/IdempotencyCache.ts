@@ -8,11 +8,13 @@ import { Cause, Schema } from "effect"
 import { Sha256 } from "../../internal/hashes.ts"
 import { sortedTextOf } from "../../model/Json.ts"
 import * as Log from "../../model/Log.ts"
-import { compare } from "../../model/table/Key.ts"
+import { compare, type Key as TreeKey } from "../../model/table/Key.ts"
 import * as Tree from "../../model/table/tree.ts"
 import * as SchemaCodec from "../../runtime/SchemaCodec.ts"
 import { Exit } from "../wire/calls.ts"
+import * as Form from "./callers/Form.ts"
 import { guestShare, type Limits, maxForgottenPerBatch, rememberedKeyLength, rememberedMs } from "./limits.ts"
+import { Values } from "./Provided.ts"
 import type { Work } from "./snapshot/Work.ts"
 
 const minuteMs = 60_000
@@ -25,9 +27,16 @@ const keyFields = {
   forms: Schema.optionalKey(Schema.Array(Schema.String)),
   /** The address of the guest who calls. */
   guest: Schema.optionalKey(Schema.String),
+  /**
+   * What lets another version of the service find the key: the name that it would have without a caller, what middleware
+   * has provided, and the JSON of its `Form`. Older versions of Synod drop it, and no entry's outcome depends on it.
+   */
+  caller: Schema.optionalKey(Schema.Struct({ shared: Schema.String, values: Values, form: Schema.String })),
+  /** Set if only older versions of Synod look for this name. A log of commands has no such keys. */
+  isAlias: Schema.optionalKey(Schema.Boolean),
 }
 
-/** The key of a call. Its parts are digests, so they are short, and the log does not show what a client chose. */
+/** The key of a call. Its name and its payload are digests, so they are short, and the log does not show what a client chose. */
 export const Key = Schema.Struct(keyFields)
 export type Key = typeof Key.Type
 
@@ -61,6 +70,15 @@ const rows = SchemaCodec.make<Row>(
   Schema.Struct({ ...keyFields, untilMs: Schema.Natural, length: Schema.Natural, exit: Exit }),
 )
 
+const hasUnknownCaller = ({ caller, isAlias }: Row): boolean => caller === undefined && isAlias !== true
+
+/** Where a row is among those of all callers. */
+const positionOf = ({ form, shared, values }: NonNullable<Key["caller"]>, name: string): TreeKey => [
+  shared,
+  form,
+  Form.placeOf(values, Form.parse(form)) + name,
+]
+
 /** The state of a key: its answer, "new" if the call must be applied now, or the reason why it must not be. */
 export type Known = Exit | "new" | "reused" | "no room"
 
@@ -70,6 +88,9 @@ export type Known = Exit | "new" | "reused" | "no room"
  */
 export class IdempotencyCache {
   private byName = Tree.loader<string>(compare)<Row>([], [])
+  /** The rows that name their callers. Those that only their callers tell apart are next to each other. */
+  private byCaller = Tree.loader<TreeKey>(compare)<Row>([], [])
+  private unknownCallers = 0
   /** The oldest first. */
   private queue = Log.empty<Row>()
   private length = 0
@@ -80,6 +101,8 @@ export class IdempotencyCache {
   copy(): IdempotencyCache {
     const copy = new IdempotencyCache()
     copy.byName = this.byName.clone()
+    copy.byCaller = this.byCaller.clone()
+    copy.unknownCallers = this.unknownCallers
     copy.queue = this.queue
     copy.length = this.length
     copy.guestsLength = this.guestsLength
@@ -123,7 +146,43 @@ export class IdempotencyCache {
   }
 
   knows({ name }: Key, nowMs: number): boolean {
+    return this.answerTo(name, nowMs) !== undefined
+  }
+
+  /** Whether a name is in use, if only as an alias. */
+  hasName(name: string, nowMs: number): boolean {
     return (this.byName.get(name)?.untilMs ?? 0) > nowMs
+  }
+
+  /** Whether some answers come from an older version of Synod. */
+  get hasUnknownCallers(): boolean {
+    return this.unknownCallers > 0
+  }
+
+  /** Whether such an answer has this name. */
+  hasUnknownCaller(name: string, nowMs: number): boolean {
+    const row = this.answerTo(name, nowMs)
+    return row !== undefined && hasUnknownCaller(row)
+  }
+
+  /** The forms of the callers that have used a key, as JSON. */
+  *formsOf(shared: string): Generator<string> {
+    const after = (form: string) => this.byCaller.nextHigherPair([shared, `${form}\0`])?.[1].caller
+    for (let caller = after(""); caller?.shared === shared; caller = after(caller.form)) yield caller.form
+  }
+
+  /** The callers of one form that have used a key, and whose places begin with `start`. */
+  *callersOf(
+    shared: string,
+    form: string,
+    start: string,
+    nowMs: number,
+  ): Generator<{ readonly name: string; readonly caller: Form.Caller }> {
+    const end: TreeKey = [shared, form, `${start}\uffff`]
+    for (const [position, { caller, name, untilMs }] of this.byCaller.entries([shared, form, start])) {
+      if (caller === undefined || compare(position, end) > 0) return
+      if (untilMs > nowMs) yield { name, caller: { values: caller.values, form: Form.parse(form) } }
+    }
   }
 
   /** The state of the first key that is not new, and the new keys before it. */
@@ -135,10 +194,15 @@ export class IdempotencyCache {
     return ["new", keys]
   }
 
+  private answerTo(name: string, nowMs: number): Row | undefined {
+    const row = this.byName.get(name)
+    return row !== undefined && row.untilMs > nowMs && row.isAlias !== true ? row : undefined
+  }
+
   private stateOf(key: Key, nowMs: number, { answersLength }: Limits): Known {
     const { guest, name } = key
-    const row = this.byName.get(name)
-    if (row !== undefined && row.untilMs > nowMs) return haveSamePayload(row, key) ? row.exit : "reused"
+    const row = this.answerTo(name, nowMs)
+    if (row !== undefined) return haveSamePayload(row, key) ? row.exit : "reused"
     const hasRoom = guest === undefined
       ? this.length < answersLength
       : (this.byGuest.get(guest) ?? 0) < answersLength * guestShare - this.guestsLength
@@ -159,7 +223,8 @@ export class IdempotencyCache {
       if (row === undefined || row.untilMs > nowMs) break
       this.queue = Log.dropBefore(this.queue, this.queue.firstIndex + 1)
       this.count(row, -row.length)
-      if (this.byName.get(row.name) === row) this.byName.delete(row.name)
+      if (hasUnknownCaller(row)) this.unknownCallers--
+      if (this.byName.get(row.name) === row) this.unlist(row)
     }
   }
 
@@ -168,9 +233,18 @@ export class IdempotencyCache {
   }
 
   private add(row: Row): void {
+    const replaced = this.byName.get(row.name)
+    if (replaced !== undefined) this.unlist(replaced)
     this.byName.set(row.name, row)
+    if (row.caller !== undefined) this.byCaller.set(positionOf(row.caller, row.name), row)
+    if (hasUnknownCaller(row)) this.unknownCallers++
     this.queue = Log.append(this.queue, row)
     this.count(row, row.length)
+  }
+
+  private unlist({ caller, name }: Row): void {
+    this.byName.delete(name)
+    if (caller !== undefined) this.byCaller.delete(positionOf(caller, name))
   }
 
   private count({ guest }: Row, length: number): void {

@@ -9,6 +9,9 @@ import type * as RpcMiddleware from "effect/rpc/RpcMiddleware"
 import { messageOf } from "../../internal/messageOf.ts"
 import { CheckedJson } from "../../model/Json.ts"
 import type * as SchemaCodec from "../../runtime/SchemaCodec.ts"
+import { idOf } from "./callers/callerId.ts"
+import type { Form } from "./callers/Form.ts"
+import * as Shape from "./callers/Shape.ts"
 import { reachableFrom } from "./schemaParts.ts"
 
 /**
@@ -35,8 +38,23 @@ type AnySchema = Schema.Codec<unknown, unknown>
 const hasSecret = (schema: AnySchema): boolean =>
   reachableFrom(schema.ast).some(({ annotations }) => annotations?.["expected"] === "Redacted")
 
+/** How these Schemas describe a caller. Throws what `refuse` makes if `callerId` is in a wrong place. */
+export const formOf = (schemas: object, refuse: (problem: string) => Error): Form => {
+  const services = Object.entries(schemas).filter(([, schema]) => Schema.isSchema(schema)).map(([key, schema]) => {
+    const { ast } = Schema.toCodecJson(schema)
+    const shape = Shape.of(ast)
+    return { key, shape, id: idOf(ast, shape, (problem) => refuse(`the provided service "${key}" ${problem}`)) }
+  })
+  const fields = Object.fromEntries(services.map(({ key, shape }) => [key, shape]))
+  const ids = services.flatMap(({ id, key }) => id === undefined ? [] : [[key, id] as const])
+  return { all: { fields }, ...ids.length > 0 && { id: { fields: Object.fromEntries(ids) } } }
+}
+
 /** Converts the provided services of one service. */
 export class Provided {
+  readonly form: Form
+  /** The JSON of the form. */
+  readonly formText: string
   private readonly codecs = new Map<string, SchemaCodec.JsonCodec<unknown>>()
 
   /** Throws what `refuse` makes if a Schema is not fit for the log. */
@@ -59,6 +77,8 @@ export class Provided {
       }
       this.codecs.set(key, codecOf(checked, what))
     }
+    this.form = formOf(schemas, refuse)
+    this.formText = JSON.stringify(this.form)
   }
 
   /** Takes the provided services from the context of a middleware. Throws if one does not match its Schema. */

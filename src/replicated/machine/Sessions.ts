@@ -9,7 +9,9 @@ import { InFlight } from "../../internal/InFlight.ts"
 import { violated } from "../../internal/invariant.ts"
 import { Exit } from "../wire/calls.ts"
 import type { Call } from "./Batch.ts"
+import { type Caller, Form } from "./callers/Form.ts"
 import { guestSessionLength, guestShare, type Limits } from "./limits.ts"
+import { Values } from "./Provided.ts"
 
 interface Address {
   length: number
@@ -106,8 +108,22 @@ export const SessionImage = Schema.Struct({
 })
 export type SessionImage = typeof SessionImage.Type
 
-export const ownerOf = ({ procedure, provided, service }: Call): string | undefined =>
-  provided && JSON.stringify([service, procedure, provided])
+/** The owner of an answer. With a form, it also says which fields the caller lacks. */
+export const ownerWith = ({ procedure, service }: Call, values: Values, form?: Form): string =>
+  JSON.stringify(form === undefined ? [service, procedure, values] : [service, procedure, values, form])
+
+export const ownerOf = (call: Call): string | undefined =>
+  call.owner ?? (call.provided && ownerWith(call, call.provided))
+
+const parseOwner = Schema.decodeUnknownSync(
+  Schema.fromJsonString(Schema.Tuple([Schema.String, Schema.String, Values, Schema.optionalKey(Form)])),
+)
+
+/** The caller in an owner; `undefined` if it has called another procedure. */
+export const callerIn = (owner: string, call: Call): Caller | undefined => {
+  const [service, procedure, values, form] = parseOwner(owner)
+  return service === call.service && procedure === call.procedure ? { values, form } : undefined
+}
 
 /** Leaves out the value of a defect. It may have a stack, which differs between replicas. */
 const imageOf = (request: number, exit: Exit, owner: string | undefined): KeptImage => {
@@ -229,6 +245,10 @@ export class Sessions {
   /** Whether the answer to a request is kept. */
   knows(id: string, request: number): boolean {
     return this.open.get(id)?.answers.has(request) === true
+  }
+
+  keptFor(id: string, request: number): KeptAnswer | undefined {
+    return this.open.get(id)?.answers.get(request)
   }
 
   /** Keeps the answer to a new request. */

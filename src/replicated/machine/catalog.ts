@@ -9,6 +9,7 @@ import {
   Exit,
   type JsonSchema,
   Predicate,
+  Record,
   Result,
   Schema,
   SchemaAST,
@@ -19,7 +20,9 @@ import { messageOf } from "../../internal/messageOf.ts"
 import { ofText } from "../../model/hash.ts"
 import type { Catalog, ServiceVersion } from "../wire/Status.ts"
 import { propsOf, ReadOnly } from "./annotations.ts"
+import * as Shape from "./callers/Shape.ts"
 import { uniqueIndexesIn } from "./commands/UniqueIndexes.ts"
+import { formOf } from "./Provided.ts"
 import { schemaOf } from "./schemaParts.ts"
 import type * as Service from "./Service.ts"
 
@@ -40,6 +43,16 @@ const textOf = memoize((schema: Schema.Constraint): string | null =>
   )
 )
 
+/** Versions that differ in their `callerId` give keys other names. Under this key, older versions of Synod see that too. */
+const callerIdKey = "~callerId"
+
+const providedOf = ({ name, provided = {} }: Service.Any): Record<string, string | null> => {
+  const texts = Object.entries(provided).sort(([a], [b]) => a < b ? -1 : 1)
+    .flatMap(([key, schema]) => Schema.isSchema(schema) ? [[key, textOf(schema)] as const] : [])
+  const { id } = formOf(provided, (problem) => new Error(`service "${name}": ${problem}`))
+  return { ...Object.fromEntries(texts), ...id && { [callerIdKey]: JSON.stringify(id) } }
+}
+
 const describe = memoize((service: Service.Any): ServiceVersion => {
   const { changes, name, rpcs, state, version: label } = service
   const procedures = Array.from(rpcs.requests.values(), propsOf)
@@ -51,10 +64,7 @@ const describe = memoize((service: Service.Any): ServiceVersion => {
     )
   const [payloads, reads] = [payloadsOf(false), payloadsOf(true)]
   const answers = procedures.map(({ _tag, successSchema }) => [_tag, textOf(successSchema)])
-  const provided = Object.fromEntries(
-    Object.entries(service.provided ?? {}).sort(([a], [b]) => a < b ? -1 : 1)
-      .flatMap(([key, schema]) => Schema.isSchema(schema) ? [[key, textOf(schema)] as const] : []),
-  )
+  const provided = providedOf(service)
   const unique = uniqueIndexesIn(state).map(({ name }) => name).sort()
   const migrations = service.migrations === undefined ? [] : service.migrations.map(({ name }) => name)
   const movesTables = service.migrations?.some(({ table }) => table === undefined) === true
@@ -91,11 +101,24 @@ export type PayloadCheck = (payload: Schema.Json) => string | undefined
 const withoutNegation = (schema: JsonSchema.JsonSchema): JsonSchema.JsonSchema =>
   Predicate.hasProperty(schema.not, "type") ? {} : schema
 
-/** Reads the description of a payload. If Effect cannot, the check passes no payload. */
-export const checkOf = (text: string): PayloadCheck => {
-  const schema = Result.try(() =>
+const schemaIn = (text: string) =>
+  Result.try(() =>
     SchemaRepresentation.fromJsonSchemaDocument(JSON.parse(text), { patterns: "apply", onEnter: withoutNegation })
   )
+
+/** The shape of each service that the middleware of another node provides. One that cannot be read counts as a whole. */
+export const shapesOf: (version: ServiceVersion) => Shape.Struct["fields"] = memoize((
+  { provided = {} }: ServiceVersion,
+) =>
+  Record.map(provided, (text) => {
+    const schema = text === null ? undefined : Result.getOrUndefined(schemaIn(text))
+    return schema === undefined ? null : Shape.of(schema.ast)
+  })
+)
+
+/** Reads the description of a payload. If Effect cannot, the check passes no payload. */
+export const checkOf = (text: string): PayloadCheck => {
+  const schema = schemaIn(text)
   if (Result.isFailure(schema)) return () => `its Schema cannot be read here: ${messageOf(schema.failure)}`
   const decode = Schema.decodeUnknownExit(schemaOf(schema.success.ast), exact)
   return (payload) => {

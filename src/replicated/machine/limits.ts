@@ -138,6 +138,13 @@ export const expiryGridMs = 250
 /** The longest idempotency key that a caller may choose, in UTF-16 units. */
 export const maxIdempotencyKeyLength = 255
 
+/** The most callers of another version with whom a call is compared. All have used its key, and begin like its caller. */
+export const maxComparedCallers = 32
+
+/** The most guesses at how an older version has described a caller, and their total length in UTF-16 units. */
+export const maxGuessedCallers = 128
+export const maxGuessedLength = 65_536
+
 /**
  * A row whose own collections have more rows stays in the heap. In the store, each change would cost as much as the
  * whole row.

@@ -12,9 +12,9 @@
 import { Effect } from "effect"
 import { invariant, violated } from "../../internal/invariant.ts"
 import * as JsonLength from "../../model/JsonLength.ts"
-import { type Call, Close, decoded, type Entry, KeepAlive, Open } from "../machine/Batch.ts"
+import { type Answer, type Call, Close, decoded, type Entry, KeepAlive, Open } from "../machine/Batch.ts"
+import { recognise } from "../machine/callers/repeats.ts"
 import * as ClusterVersion from "../machine/ClusterVersion.ts"
-import type { Key } from "../machine/IdempotencyCache.ts"
 import { refusalFor } from "../machine/Obstacle.ts"
 import type * as Provided from "../machine/Provided.ts"
 import type { Fullness } from "../machine/Service.ts"
@@ -32,18 +32,19 @@ import type { Identification, ViewRequests } from "./cluster.ts"
 import type { Core } from "./core.ts"
 import type { Refusal } from "./Engine.ts"
 import type { Guard, Guards } from "./Guards.ts"
+import { type Chosen, chosenKeysOf, withCaller } from "./keys.ts"
 import { Feed, type FeedParts } from "./live/Feed.ts"
 import { Reader } from "./live/Runs.ts"
 import { MiddlewareCalls, type MiddlewareParts } from "./MiddlewareCalls.ts"
 import { admitOperator, type OperatorParts } from "./operatorRequests.ts"
-import { type Accepted, checkPayload, keysOf, problemWithIndexes, refusalOfGrowth, responseTo } from "./payloads.ts"
+import { type Accepted, checkPayload, problemWithIndexes, refusalOfGrowth, responseTo } from "./payloads.ts"
 import type { Queries, Reading } from "./Queries.ts"
 import { type Requester, type Respond, Subscriptions } from "./Requester.ts"
 import type { Outcome } from "./RequestQueue.ts"
 import { type CallTimer, isTraffic } from "./TrafficMeter.ts"
 import type { BlockedRequests } from "./transactions/BlockedRequests.ts"
 import type { Enlisted, TransactionRequests } from "./transactions/TransactionRequests.ts"
-import type { CommonRules } from "./versions.ts"
+import type { CommonServices } from "./versions.ts"
 import type { Waiters } from "./Waiters.ts"
 
 export interface ClientParts
@@ -69,6 +70,10 @@ export interface ClientParts
   readonly stopped: () => string | undefined
 }
 
+interface ConnectionParts extends ClientParts {
+  readonly commonServices: CommonServices
+}
+
 /** A call or a query. */
 type Invocation = Enlisted | messages.Query
 
@@ -83,7 +88,7 @@ export class ClientConnection implements Connection {
   /** Each of these ends a wait for another leader, or for a later view. */
   private readonly waits = new Set<() => void>()
   private stopAwaitingId: (() => void) | undefined
-  private readonly with: ClientParts
+  private readonly with: ConnectionParts
   private readonly respond: Respond
   /** The requester of each request that has no middleware. */
   private readonly client: Requester
@@ -93,7 +98,7 @@ export class ClientConnection implements Connection {
   private readonly onParked: (id: number) => void
   private readonly address: string | undefined
 
-  constructor(parts: ClientParts, respond: Respond, onParked: (id: number) => void = () => {}, address?: string) {
+  constructor(parts: ConnectionParts, respond: Respond, onParked: (id: number) => void = () => {}, address?: string) {
     this.with = parts
     this.respond = parts.outlet((response) => {
       if (this.isClosed) return
@@ -320,29 +325,28 @@ const lengthOf = (call: messages.Call, { json }: Accepted, provided: Provided.Va
 
 /** The entry of a call, or the response that refuses it. */
 const entryOf = (
-  parts: ClientParts,
+  parts: ConnectionParts,
   call: Enlisted,
   accepted: Accepted,
   provided: Provided.Values | undefined,
   length: number,
 ): Call | messages.Response => {
   const { id, procedure, request, service, session, settled, transaction } = call
-  const { machine, maxPayloadLength, rules } = parts
+  const { machine, maxPayloadLength } = parts
   const problem = problemWithIndexes(call, accepted) ?? problemWithLength(length, maxPayloadLength)
   if (problem !== undefined) return messages.Invalid({ id, problem })
-  const keys = keysOf(call, accepted, provided)
+  const keys = chosenKeysOf(call, accepted)
   if (typeof keys === "string") return messages.Invalid({ id, problem: keys })
   if (keys !== undefined && transaction !== undefined) return messages.Invalid({ id, problem: hasKeys })
-  const noRoom = refusalWhenFull(parts, call, accepted, keys)
-  if (noRoom !== undefined) return noRoom
 
   const plain: Call = { _tag: "Call", session, request, settled, service, procedure, payload: accepted.json }
   if (machine.isStored) plain[decoded] = accepted.payload
-  const entry = keys === undefined && provided === undefined ? plain : withCaller(plain, call, keys, provided, rules)
-  if (typeof entry === "string") {
-    const isFinal = rules.areUnknown(ClusterVersion.withCallers)
-    return messages.Unavailable({ id, why: entry, ...isFinal && { isFinal } })
-  }
+  const entry = keys === undefined && provided === undefined
+    ? plain
+    : guardedEntryOf(parts, plain, call, accepted, keys, provided)
+  if (entry._tag !== "Call") return { ...entry, id }
+  const noRoom = refusalWhenFull(parts, call, accepted, entry)
+  if (noRoom !== undefined) return noRoom
   const incompatibility = parts.refusalOf(entry)
   if (incompatibility !== undefined) return messages.Unavailable({ id, ...incompatibility })
   if (transaction !== undefined) return { ...entry, transaction }
@@ -359,12 +363,13 @@ const refusalWhenFull = (
   parts: ClientParts,
   call: messages.Call,
   accepted: Accepted,
-  keys: ReadonlyArray<Key> | undefined,
+  entry: Call,
 ): messages.Response | undefined => {
   const full = parts.full()
   const { nowMs, idempotencyCache, sessions } = parts.machine
   if (full === undefined || sessions.knows(call.session, call.request)) return undefined
-  if (keys?.some((key) => idempotencyCache.knows(key, nowMs))) return undefined
+  const repeat = recognise(parts.machine, entry)
+  if (repeat._tag !== "Call" || repeat.keys?.some((key) => idempotencyCache.knows(key, nowMs))) return undefined
   const { procedure, service } = accepted.located
   if (parts.machine.ownership?.obstacleTo(service.service, procedure, call)?.moved !== undefined) return undefined
   const refusal = refusalOfGrowth(accepted, full)
@@ -377,13 +382,14 @@ const refusalWhenFull = (
  * provided values goes into the log unchanged. Its primary key, if any, is dropped only once such a member has
  * reported its version.
  */
-const withCaller = (
+const guardedEntryOf = (
+  { commonServices, machine, rules }: ConnectionParts,
   entry: Call,
   { idempotencyKey }: messages.Call,
-  keys: ReadonlyArray<Key> | undefined,
+  { located: { service: { service } } }: Accepted,
+  keys: ReadonlyArray<Chosen> | undefined,
   provided: Provided.Values | undefined,
-  rules: CommonRules,
-): Call | string => {
+): Call | Answer => {
   const isKnownToOlder = idempotencyKey === undefined && Object.keys(provided ?? {}).length === 0
   if (
     isKnownToOlder && rules.latest < ClusterVersion.withCallers &&
@@ -391,5 +397,10 @@ const withCaller = (
   ) {
     return entry
   }
-  return rules.need(ClusterVersion.withCallers) ?? { ...entry, ...provided && { provided }, ...keys && { keys } }
+  const why = rules.need(ClusterVersion.withCallers)
+  if (why !== undefined) {
+    return { _tag: "Unavailable", why, ...rules.areUnknown(ClusterVersion.withCallers) && { isFinal: true } }
+  }
+  const guarded = withCaller(entry, keys, provided, service.provided, commonServices.atOlderMembers(service.name))
+  return machine.isStored ? guarded : recognise(machine, guarded)
 }

@@ -22,6 +22,7 @@ import type { CommonRules, CommonServices } from "./versions.ts"
 export interface Peer extends Fullness, Partial<DiskUse> {
   readonly rules: number
   readonly services?: Catalog | undefined
+  readonly comparesCallers?: boolean | undefined
   readonly digests?: Digests | undefined
   readonly unserved?: ReadonlyArray<string> | undefined
   readonly votes?: boolean

@@ -1,17 +1,13 @@
 /**
- * Checks the payload of a request before it enters the log, and finds the keys under which a call's answer is
- * remembered.
+ * Checks the payload of a request before it enters the log.
  *
  * @module
  */
-import { Cause, Exit, Predicate, PrimaryKey, Schema } from "effect"
+import { Cause, Exit, Predicate, Schema } from "effect"
 import { messageOf } from "../../internal/messageOf.ts"
 import type { ActorKeys } from "../../model/ActorKey.ts"
 import { CheckedJson, nestsAtMost } from "../../model/Json.ts"
-import { digestOf, digestsOf, type Key } from "../machine/IdempotencyCache.ts"
-import { maxIdempotencyKeyLength } from "../machine/limits.ts"
 import type { Located } from "../machine/MachineState.ts"
-import type * as Provided from "../machine/Provided.ts"
 import { type Fullness, unavailable } from "../machine/Service.ts"
 import type { StateMachine } from "../machine/StateMachine.ts"
 import { maxDepth } from "../wire/limits.ts"
@@ -126,33 +122,3 @@ export const responseTo = ({ id, isFirst = false }: messages.Call, { error, why 
   isFirst && error !== undefined
     ? messages.Answered({ id, exit: { _tag: "Failure", error }, ageMs: 0 })
     : messages.Unavailable({ id, why, isFinal: true })
-
-/** A payload that any JSON matches may have a property of that name too. */
-const hasPrimaryKey = (payload: unknown): payload is PrimaryKey.PrimaryKey =>
-  PrimaryKey.isPrimaryKey(payload) && Predicate.isFunction(payload[PrimaryKey.symbol])
-
-/**
- * The keys of a call; `undefined` if it has none, or an error message. A key holds for one procedure and one caller, as
- * middleware has provided it. A primary key says by itself which calls are the same, so the rest of the payload may differ.
- * The idempotency key comes first, so that its reuse is refused whatever the primary key is.
- */
-export const keysOf = (
-  { guest, idempotencyKey, procedure, service }: messages.Call,
-  { forms = [], json, payload }: Accepted,
-  caller: Provided.Values | undefined,
-): ReadonlyArray<Key> | string | undefined => {
-  if (idempotencyKey === undefined && !hasPrimaryKey(payload)) return undefined
-  if (idempotencyKey !== undefined && (idempotencyKey === "" || idempotencyKey.length > maxIdempotencyKeyLength)) {
-    return `an idempotency key has 1 to ${maxIdempotencyKeyLength} characters; use a UUID, for example`
-  }
-  const named = (...key: ReadonlyArray<string>) => ({
-    name: digestOf([service, procedure, caller ?? {}, ...key]),
-    ...guest !== undefined && { guest },
-  })
-  const given = idempotencyKey === undefined ? [] : [{ ...named("given", idempotencyKey), ...digestsOf(json, forms) }]
-  try {
-    return hasPrimaryKey(payload) ? [...given, named("primary", PrimaryKey.value(payload))] : given
-  } catch (error) {
-    return `its primaryKey threw: ${messageOf(error)}`
-  }
-}

@@ -128,7 +128,7 @@ export const makeStatus = (
         services: catalog === undefined || catalog === Catalogs.digestOf(own) ? Catalogs.versionsOf(own) : own,
         ...host && { cluster: host.identity() },
         ...divergences && { divergences },
-        ...isPeer && { digests: digests?.(), disk: host?.disk() },
+        ...isPeer && { digests: digests?.(), disk: host?.disk(), comparesCallers: true },
         ...!isPeer && machine.ownership && { partition: partitionOf(machine, machine.ownership) },
         ...withTables && { quota, tables: tableSizesOf(machine) },
         ...withTraffic && { traffic: meter.read() },

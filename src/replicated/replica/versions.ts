@@ -9,7 +9,7 @@ import * as View from "../../model/View.ts"
 import * as Catalogs from "../machine/catalog.ts"
 import * as ClusterVersion from "../machine/ClusterVersion.ts"
 import type { StateMachine } from "../machine/StateMachine.ts"
-import type { Catalog } from "../wire/Status.ts"
+import type { Catalog, ServiceVersion } from "../wire/Status.ts"
 import type { Host } from "./cluster.ts"
 
 /** The latest rules that another replica knows. */
@@ -125,6 +125,14 @@ export interface Heard {
   readonly catalog: Catalog
   /** The digest with which it had connected by then. */
   readonly digest: number | undefined
+  readonly comparesCallers: boolean
+}
+
+/** What a node reports. */
+interface Reported {
+  readonly node: NodeId
+  readonly services?: Catalog | undefined
+  readonly comparesCallers?: boolean | undefined
 }
 
 /** The services of the other nodes, as far as they differ from this node's. */
@@ -141,12 +149,12 @@ export class CommonServices {
 
   /** Notes the catalogs of other nodes. Those that do not answer keep their last one, while they are listed. */
   hear(
-    others: ReadonlyArray<{ readonly node: NodeId; readonly services?: Catalog | undefined }>,
+    others: ReadonlyArray<Reported>,
     isListed: (node: NodeId) => boolean,
   ): void {
-    for (const { node, services: catalog } of others) {
+    for (const { comparesCallers = false, node, services: catalog } of others) {
       if (catalog === undefined) continue
-      this.heard.set(node, { catalog, digest: this.with.digests.get(node) })
+      this.heard.set(node, { catalog, digest: this.with.digests.get(node), comparesCallers })
     }
     for (const node of this.heard.keys()) if (!isListed(node)) this.heard.delete(node)
   }
@@ -169,6 +177,15 @@ export class CommonServices {
       return digest !== this.digest &&
         (theirs?.migrations?.includes(migration) !== true || (this.movesTables(service) && theirs.movesTables !== true))
     })
+  }
+
+  /**
+   * The versions of a service at the members whose Synod may know a caller only by all its fields. It is "own" for a
+   * member that has the version of this node, or has not answered.
+   */
+  atOlderMembers(service: string): ReadonlyArray<ServiceVersion | "own"> {
+    return this.others.map((node) => this.heard.get(node)).filter((heard) => heard?.comparesCallers !== true)
+      .map((heard) => heard?.catalog.find(({ name, provided }) => name === service && provided !== undefined) ?? "own")
   }
 
   private get others(): ReadonlyArray<NodeId> {

@@ -183,8 +183,8 @@ export type NotLeader = typeof NotLeader.Type
 export const Leads = Message.make("Leads", { id: Count, leader: NodeId })
 export type Leads = typeof Leads.Type
 
-/** The refusals that programs can tell apart. With "NoRoom", the call would add to a backlog that is full. */
-export const RefusalCode = Schema.Literals(["NoRoom"])
+/** The refusals that programs can tell apart. The error `Unavailable` of a client describes each. */
+export const RefusalCode = Schema.Literals(["NoRoom", "CallerChanged"])
 export type RefusalCode = typeof RefusalCode.Type
 
 /**

@@ -5,7 +5,8 @@ import { describe, expect, it } from "vitest"
 import * as ClusterVersion from "../../../src/replicated/machine/ClusterVersion.ts"
 import * as Image from "../../../src/replicated/machine/snapshot/Image.ts"
 import { ReplicatedService } from "../../../src/replicated/mod.ts"
-import { checkPayload, keysOf } from "../../../src/replicated/replica/payloads.ts"
+import { keysOf } from "../../../src/replicated/replica/keys.ts"
+import { checkPayload } from "../../../src/replicated/replica/payloads.ts"
 import { Bench, success } from "../Bench.ts"
 
 let ids = 0
@@ -27,7 +28,7 @@ const order = (bench: Bench, payload: Schema.Json) => {
   const call = { _tag: "Call", ...numbers, service: "Shop", procedure: "Order", payload, idempotencyKey: "k" } as const
   const checked = checkPayload(bench.machine, call)
   if (checked.problem !== undefined) throw new Error(checked.problem)
-  const keys = keysOf(call, checked, undefined)
+  const keys = keysOf(call, checked)
   if (typeof keys === "string") throw new Error(keys)
   return bench.call(session, "Shop.Order", checked.json, { keys })
 }

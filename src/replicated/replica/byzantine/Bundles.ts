@@ -23,7 +23,8 @@ import type { Signatories } from "../../wire/Signatories.ts"
 import { type Bundle, fits, publicKeyIn, statements } from "../../wire/signed.ts"
 import * as Transactions from "../../wire/transactions.ts"
 import { maxPoolLength } from "../limits.ts"
-import { checkPayload, keysOf } from "../payloads.ts"
+import { keysOf } from "../keys.ts"
+import { checkPayload } from "../payloads.ts"
 import { Recent } from "../Recent.ts"
 import { type Owner, SharedRoom } from "../SharedRoom.ts"
 
@@ -138,7 +139,7 @@ export class Bundles {
       return "its Schema changes the payload, and each node might change it in another way. " +
         "Send it as the Schema encodes it, with all defaults, as a typed client does"
     }
-    return keysOf(call, checked, undefined)
+    return keysOf(call, checked)
   }
 }
 
