@@ -37,6 +37,10 @@ export const knobs = {
   maxBatchRequests: 256,
   /** A batch takes no further request once its payloads have this `JsonLength`. */
   fullBatchLength: 131_072,
+  /** A leader looks at the time after so many due rows that it has sorted into lanes, or passed over. */
+  rowsPerLook: 256,
+  /** It sorts no further due rows while so many wait in lanes. Rows that follow each other in one lane count as one. */
+  maxAgendaRows: 131_072,
   /** A longer write set travels in parts. */
   writeSetPartLength: 524_288,
   /** A patch describes the row that it replaces only up to this length. */

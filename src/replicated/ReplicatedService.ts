@@ -25,6 +25,7 @@ import type {
 } from "./machine/Service.ts"
 
 export { ReadOnly } from "./machine/annotations.ts"
+export { inTurns } from "./machine/DueRows.ts"
 export { dispatch, type Local, reenter } from "./machine/Local.ts"
 export type * from "./machine/Service.ts"
 export { unavailable } from "./machine/Service.ts"

@@ -14,6 +14,8 @@ export interface Timers {
    * Calls `callback` once, `delayMs` (0 or more) from now, unless cancelled first. Returns a function that cancels it.
    */
   readonly after: (delayMs: number, callback: () => void) => () => void
+  /** The time in milliseconds by which they fire, if it is not Effect's. A `TestClock` stands still while real timers go on. */
+  readonly clock?: () => number
   /** Stops a function that runs for too long. Virtual timers have it only on a node with time limits. */
   readonly within?: <A>(limitMs: number, run: () => A) => Option.Option<A>
   /** Calls back once the running code has ended. Virtual timers have it only on a node with time limits. */
@@ -61,6 +63,7 @@ const make = (): Timers => {
     }
   }
   return {
+    clock: () => performance.now(),
     within,
     soon: (callback) => queueMicrotask(callback),
     after: (delayMs, callback) => {

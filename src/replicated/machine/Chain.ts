@@ -7,7 +7,7 @@
  *
  * @module
  */
-import { Predicate, Schema } from "effect"
+import { Option, Predicate, Schema } from "effect"
 import { compiled } from "../../internal/compiled.ts"
 import { violated } from "../../internal/invariant.ts"
 import { once } from "../../internal/memoize.ts"
@@ -18,7 +18,7 @@ import * as ClusterVersion from "./ClusterVersion.ts"
 import { Compact, type Texts } from "./compactJson.ts"
 import { cut, piecesOf } from "./snapshot/json.ts"
 import { refuseLaterRules } from "./UnsupportedEntry.ts"
-import { WriteSet } from "./WriteSet.ts"
+import { LongRun, WriteSet } from "./WriteSet.ts"
 
 /** A part of a write set, as one command of the log. `after` is the id of its predecessor, and 0 <= index < count. */
 export interface Part {
@@ -128,3 +128,22 @@ export const toWriteSet = (last: LoggedPart, joined: string): WriteSet => {
   if (!areTexts(texts)) throw new SyntaxError("its parts do not join to a list of strings")
   return checked(compact.parse(texts))
 }
+
+// ---------------------------------------------------------------------------------------------------------------------
+// A notice tells other nodes of a long read; see `replica/turns/LongReads.ts`. It has the form of a part that follows no write
+// set, so every version skips it.
+
+export const Notice = Schema.Struct({ _tag: Schema.Literals(["Begins", "Ended"]), origin: Schema.String, run: LongRun })
+export type Notice = typeof Notice.Type
+
+const notice = "notice"
+
+/** The command of a notice. */
+export const toNotice = (contents: Notice): Schema.Json => [
+  `synod ${ClusterVersion.withWriteSets} ${notice} ${notice} 0/1`,
+  JSON.stringify(contents),
+]
+
+/** The notice in a part, if it is one that this version knows. */
+export const noticeIn = ({ after, text }: Part): Notice | undefined =>
+  after === notice ? Option.getOrUndefined(Schema.decodeOption(Schema.fromJsonString(Notice))(text)) : undefined

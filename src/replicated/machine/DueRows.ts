@@ -4,13 +4,14 @@
  * @module
  */
 import { Predicate, Schema } from "effect"
+import { checkOptions } from "../../internal/options.ts"
 import { isObject } from "../../model/storable/freeze.ts"
 import { partAt, tablesIn } from "../../model/storable/Storable.ts"
 import type { DueIndex } from "../../model/table/Definition.ts"
-import { Cursor, type Key, spanOf } from "../../model/table/Key.ts"
+import { compare, Cursor, type Key, spanOf } from "../../model/table/Key.ts"
 import { TableValue } from "../../model/table/value.ts"
 import { skippedMs } from "./limits.ts"
-import type { Any, Body, Call, DueHandler, DueOutcome } from "./Service.ts"
+import type { Any, Body, Call, DueHandler, DueOutcome, Stop, TurnOptions } from "./Service.ts"
 import { timeOf, type Timestamp } from "./Timestamp.ts"
 
 /** A table of a state, and the handler of its due rows. */
@@ -20,6 +21,24 @@ export interface DueTable {
   /** The names that lead from the state to the table. */
   readonly path: ReadonlyArray<string>
   readonly handle: DueHandler<unknown, unknown, unknown>
+  readonly turns: TurnOptions<unknown, unknown, unknown> | undefined
+}
+
+const turnsOfHandlers = new WeakMap<object, object>()
+
+/**
+ * Lets the owners of a table's due rows take turns, so that one with many or slow rows holds up no others. The result is a
+ * handler for `onDue`. Under PBFT and Mencius the options have no effect, since every replica must run the rows in one order.
+ */
+export const inTurns = <State, Row, Change = never, Used extends string = never>(
+  handler: DueHandler<State, Row, Change, Used>,
+  options: NoInfer<TurnOptions<State, Row, Change, Used>>,
+): DueHandler<State, Row, Change, Used> => {
+  checkOptions("inTurns", options, { ownersOf: "function", callOf: "function", onStop: "function" }, "all")
+  if (options.ownersOf === undefined) throw new TypeError('inTurns needs the option "ownersOf"')
+  const own: typeof handler = (state, row, call) => handler(state, row, call)
+  turnsOfHandlers.set(own, options)
+  return own
 }
 
 const nameOf = (root: string, path: ReadonlyArray<string>): string => [root, ...path].join(".")
@@ -27,10 +46,17 @@ const nameOf = (root: string, path: ReadonlyArray<string>): string => [root, ...
 const hasDueRows = (part: unknown): part is TableValue =>
   part instanceof TableValue && part.definition.dueIndexes.length > 0
 
+// The types of `ReplicatedService.make` and of `inTurns` ensure that these fit the table.
+const tableOf = (handler: object, path: ReadonlyArray<string>): DueTable => ({
+  name: nameOf("onDue", path),
+  path,
+  handle: handler as DueTable["handle"],
+  turns: turnsOfHandlers.get(handler) as DueTable["turns"],
+})
+
 const handlersIn = (onDue: unknown, path: ReadonlyArray<string>): ReadonlyArray<DueTable> =>
   typeof onDue === "function"
-    // The types of `ReplicatedService.make` ensure that it is a handler.
-    ? [{ name: nameOf("onDue", path), path, handle: onDue as DueTable["handle"] }]
+    ? [tableOf(onDue, path)]
     : isObject(onDue)
     ? Object.keys(onDue).sort().flatMap((name) => handlersIn(onDue[name], [...path, name]))
     : []
@@ -75,12 +101,17 @@ const firstIn = (rows: TableValue, index: DueIndex, after: Cursor | undefined): 
   return first && [first.indexKey, first.key]
 }
 
+/** Whether one position in an index comes after another. */
+export const isAfter = (a: Cursor, b: Cursor): boolean => (compare(a[0], b[0]) || compare(a[1], b[1])) > 0
+
 /** A row that is due at some time, or at some date. */
 export class DueRow {
   readonly table: DueTable
   readonly index: DueIndex
   readonly atMs: number
   readonly key: Key
+  /** Whether its handler has died or met a lock, so that it must wait for a later try. */
+  isSkipped = false
 
   constructor(table: DueTable, index: DueIndex, [atMs, key]: Cursor) {
     this.table = table
@@ -89,12 +120,19 @@ export class DueRow {
     this.key = key
   }
 
-  /** Runs the handler. It gets the row from the state that it gets, which may be a copy. */
-  handle(state: unknown, call: Call): Body<DueOutcome<unknown, unknown>> {
-    const { handle, path } = this.table
+  get position(): Cursor {
+    return [this.atMs, this.key]
+  }
+
+  /** Runs the handler, or `onStop` in its place. It gets the row from the state that it gets, which may be a copy. */
+  handle(state: unknown, call: Call, stop?: Stop): Body<DueOutcome<unknown, unknown>> {
+    const { handle, path, turns } = this.table
     const rows = partAt(state, path)
     if (!hasDueRows(rows)) throw new Error(`${nameOf("state", path)} is no longer a table`)
-    return handle(state, rows.get(this.key), call)
+    const row = rows.get(this.key)
+    return stop !== undefined && turns?.onStop !== undefined
+      ? turns.onStop(state, row, stop, call)
+      : handle(state, row, call)
   }
 
   /** Whether a new state has this row, as overdue as before. If it was overdue in both ways, a handler may mend either. */
@@ -119,7 +157,7 @@ export class DueRows {
   skipped: Skipped | undefined
   private first: { [Index in DueIndex]?: DueRow } = {}
   private state: unknown
-  private readonly tables: ReadonlyArray<DueTable>
+  readonly tables: ReadonlyArray<DueTable>
 
   constructor(tables: ReadonlyArray<DueTable> = [], skipped?: Skipped) {
     this.tables = tables
@@ -155,18 +193,40 @@ export class DueRows {
     return this.firstAt(timestamp)
   }
 
-  /** Goes on behind a row whose handler has died, or waits for a lock. */
-  skip({ atMs, index, key, table }: DueRow, nowMs: number): void {
+  /** The present rows of a table; `undefined` if the state has no such table now. */
+  rowsOf({ path }: DueTable): TableValue | undefined {
+    const rows = partAt(this.state, path)
+    return hasDueRows(rows) ? rows : undefined
+  }
+
+  /** Whether a row is still due at the time at which it was found. */
+  has({ atMs, index, key, table }: DueRow): boolean {
+    return this.rowsOf(table)?.rows.get(key)?.keyIn(index) === atMs
+  }
+
+  /** The row that follows one in its index. */
+  after({ index, position, table }: DueRow): DueRow | undefined {
+    const rows = this.rowsOf(table)
+    const next = rows && firstIn(rows, index, position)
+    return next && new DueRow(table, index, next)
+  }
+
+  /** Goes on behind a row whose handler has died, or waits for a lock. Rows that take turns may come in any order. */
+  skip(row: DueRow, nowMs: number): void {
     const { after, untilMs } = this.skipped ?? { untilMs: nowMs + skippedMs, after: {} }
-    this.skipped = { untilMs, after: { ...after, [skippedName(table, index)]: [atMs, key] } }
+    const name = skippedName(row.table, row.index)
+    const last = this.skipped?.after[name]
+    row.isSkipped = true
+    if (last !== undefined && isAfter(last, row.position)) return
+    this.skipped = { untilMs, after: { ...after, [name]: row.position } }
     this.find()
   }
 
   private find(): void {
     this.first = {}
     for (const table of this.tables) {
-      const rows = partAt(this.state, table.path)
-      if (!hasDueRows(rows)) continue
+      const rows = this.rowsOf(table)
+      if (rows === undefined) continue
       for (const index of rows.definition.dueIndexes) {
         const head = firstIn(rows, index, this.skipped?.after[skippedName(table, index)])
         if (head === undefined) continue

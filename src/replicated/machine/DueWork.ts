@@ -4,15 +4,14 @@
  * @module
  */
 import { Cause, Exit, Schema } from "effect"
-import type { Key } from "../../model/table/Key.ts"
 import * as ClusterVersion from "./ClusterVersion.ts"
 import { type DueRow, DueRows, Skipped } from "./DueRows.ts"
 import { describeDefect } from "./EntryContext.ts"
 import { maxDueRowsPerBatch, maxRunsPerDeadline } from "./limits.ts"
 import { checkOutcome } from "./outcome.ts"
 import type { Compiled, OnDefect } from "./Procedure.ts"
+import type { Overrun } from "./Runnable.ts"
 import type { Body, Call, DueOutcome } from "./Service.ts"
-import type { IsOver } from "./slice.ts"
 import type { Handled, OnCopy, State } from "./State.ts"
 import { timeOf, type Timestamp } from "./Timestamp.ts"
 
@@ -21,6 +20,8 @@ export interface DueService<Frame> {
   readonly state: () => State
   /** The state that a handler gets. */
   readonly stateIn: (frame: Frame) => unknown
+  /** The defect that has ended an earlier try of this run, if it must not be tried again. */
+  readonly overrunIn: (frame: Frame) => Overrun | undefined
   readonly invoke: <A>(
     where: string,
     frame: Frame,
@@ -58,8 +59,8 @@ const stillDueProblem = "it left its row due at the same time; remove the row, o
 /** JSON has no infinities. */
 const inLog = (ms: number): number | null => ms < Infinity ? Math.max(ms, -Number.MAX_VALUE) : null
 
-/** Prepares a run of the handler in this place, for this row. */
-export type NextFrame<Frame> = (where: string, key: Key) => Frame
+/** Prepares a run of the handler in this place, for this row or for a deadline. */
+export type NextFrame<Frame> = (where: string, row: DueRow | undefined) => Frame
 
 const attempt = <A>(use: () => A): Exit.Exit<A> => {
   try {
@@ -71,13 +72,13 @@ const attempt = <A>(use: () => A): Exit.Exit<A> => {
 
 /** Knows when a service is next due, and runs it then. */
 export class DueWork<Frame> {
-  /** How many due rows the latest batch has handled, together with those before it that ran out of time. */
+  /** How many due rows the latest batch has handled. */
   handledRows = 0
   /** While its rows move between partitions, nothing is due. */
   isSuspended = false
   /** When `deadlines` next run, in milliseconds since 1970. Where rows have replaced them, only a snapshot asks. */
   private knownDeadline: number | undefined | "outdated"
-  private rows: DueRows
+  rows: DueRows
   private runsDeadlines: boolean
   private runsRows = true
   /** Whether the handlers of rows have taken over the work of the deadlines. */
@@ -156,20 +157,19 @@ export class DueWork<Frame> {
     this.schedule()
   }
 
-  /** Runs all overdue deadlines, and handles as many due rows as the batch may. Returns false if the time was over first. */
-  runOverdue(timestamp: Timestamp, next: NextFrame<Frame>, isOver?: IsOver): boolean {
+  /** Runs all overdue deadlines, and handles as many due rows as the batch may. By default those are the earliest. */
+  runOverdue(timestamp: Timestamp, next: NextFrame<Frame>, nextRow?: () => DueRow | undefined): void {
     this.runDeadlines(timestamp.nowMs, next)
     while (this.runsRows && this.handledRows < maxDueRowsPerBatch) {
-      const row = this.rows.firstAt(timestamp)
+      const row = nextRow === undefined ? this.rows.firstAt(timestamp) : nextRow()
       if (row === undefined) break
-      if (isOver?.() === true) return false
       this.handledRows++
-      const [before, frame] = [this.instance.state(), next(`${this.service.name}.${row.table.name}`, row.key)]
+      const before = this.instance.state()
+      const frame = next(`${this.service.name}.${row.table.name}`, row)
       // Other services have just done their due work. In a cycle, that may have changed or removed the row.
       if (this.instance.state() === before) this.runRow(row, timestamp, frame)
       this.runDeadlines(timestamp.nowMs, next)
     }
-    return true
   }
 
   private get deadline(): number | undefined {
@@ -206,9 +206,11 @@ export class DueWork<Frame> {
         runs = this.deadline > latest ? 0 : runs + 1
         latest = Math.max(latest, this.deadline)
         if (runs > maxRunsPerDeadline) throw new Error(endlessProblem)
-        const frame = next(where, "")
+        const frame = next(where, undefined)
         // Other services have just done their due work. In a cycle, that may have moved the deadline.
         if ((this.deadline ?? Infinity) > nowMs) break
+        const overrun = this.instance.overrunIn(frame)
+        if (overrun !== undefined) throw overrun
         const given = this.instance.stateIn(frame)
         const [returned, changes = []] = this.handle(where, frame, (value, call) => deadlines.onDue(value, call))
         const last = this.instance.stateIn(frame)
@@ -225,17 +227,24 @@ export class DueWork<Frame> {
 
   private runRow(row: DueRow, timestamp: Timestamp, frame: Frame): void {
     const [state, where] = [this.instance.state(), `${this.service.name}.${row.table.name}`]
+    const overrun = this.instance.overrunIn(frame)
     try {
+      if (overrun !== undefined && (overrun.isUnhandled || row.table.turns?.onStop === undefined)) throw overrun
       const given = this.instance.stateIn(frame)
-      const [returned, changes = []] = this.handle(where, frame, (value, call) => row.handle(value, call))
+      const [returned, changes = []] = this.handle(where, frame, (value, call) => row.handle(value, call, overrun))
       const frozen = state.validateAndFreeze(returned, this.instance.stateIn(frame))
       if (row.isLeftIn(frozen, given, timestamp)) throw new Error(stillDueProblem)
       if (!this.instance.commit(frozen, changes, frame)) this.rows.skip(row, timestamp.nowMs)
+      else if (overrun !== undefined) this.report(where, row, overrun)
     } catch (defect) {
       this.rows.skip(row, timestamp.nowMs)
-      const problem = `for the row ${JSON.stringify(row.key)}: ${describeDefect(defect)}`
-      this.instance.onDefect(where, new Error(problem, { cause: defect }))
+      this.report(where, row, defect)
     }
+  }
+
+  private report(where: string, { key }: DueRow, defect: unknown): void {
+    const problem = `for the row ${JSON.stringify(key)}: ${describeDefect(defect)}`
+    this.instance.onDefect(where, new Error(problem, { cause: defect }))
   }
 
   /** Throws if the handler dies. */

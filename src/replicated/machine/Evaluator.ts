@@ -8,10 +8,8 @@
  * @module
  */
 import { Cause, type Context, Exit, Option } from "effect"
-import type { Key } from "../../model/table/Key.ts"
 import type * as messages from "../wire/messages.ts"
 import * as TransactionWire from "../wire/transactions.ts"
-import { defaultTimeLimitMs } from "./annotations.ts"
 import {
   type Answer,
   type Batch,
@@ -23,13 +21,14 @@ import {
   tooManySessions,
 } from "./Batch.ts"
 import { aliasesOf, recogniseAtLeader } from "./callers/repeats.ts"
+import type { DueRow } from "./DueRows.ts"
 import type { Frame } from "./Frame.ts"
 import type { InnerCalls } from "./InnerCalls.ts"
 import { MachineState } from "./MachineState.ts"
 import type { Obstacle } from "./Obstacle.ts"
+import type { Procedure } from "./Procedure.ts"
 import type { ServiceInstance, ServiceResult } from "./ServiceInstance.ts"
 import { type KeptAnswer, measure, measureWithin, ownerOf } from "./Sessions.ts"
-import type { IsOver } from "./slice.ts"
 import type { State } from "./State.ts"
 import { type Late, Scheduler } from "./transactions/Scheduler.ts"
 import type { SpeculativeRun } from "./transactions/SpeculativeRun.ts"
@@ -77,12 +76,31 @@ export interface Evaluation {
   states: ReadonlyArray<State | undefined>
 }
 
-/** A run of an outermost handler: for a call, or for the due row with a key. */
+/** What a run of an outermost handler is for. */
+export type Reason =
+  | { readonly _tag: "Call"; readonly call: Call; readonly procedure: Procedure }
+  | { readonly _tag: "Row"; readonly row: DueRow }
+  | { readonly _tag: "Deadline" }
+
+/** A run of an outermost handler. */
 export interface Run {
   readonly service: ServiceInstance
   readonly where: string
-  readonly cause: Call | Key
-  readonly limitMs: number
+  readonly reason: Reason
+}
+
+/** Lets a leader choose how much of a batch runs, and which due rows. Without one, all of it does, and the earliest rows. */
+export interface Pace {
+  /** The services in the order in which they handle their due rows. */
+  order(services: ReadonlyArray<ServiceInstance>): ReadonlyArray<ServiceInstance>
+  /** Whether it has found due rows of a service. They may lie before one that was skipped, where the service does not look. */
+  hasRows(service: ServiceInstance): boolean
+  /** The next due row of a service, if one may run. It is nested if the due row of another service waits for it. */
+  nextRow(service: ServiceInstance, isNested: boolean): DueRow | undefined
+  /** Whether the entry at this index may run. If not, the batch ends before it. */
+  takes(index: number): boolean
+  /** Called right before an outermost handler runs. */
+  begin(run: Run): void
 }
 
 /** The part of evaluating that is the same under all rules. */
@@ -90,12 +108,11 @@ export abstract class Evaluator extends MachineState {
   readonly transactions: Transactions
   readonly active: ActiveServices
   readonly scheduler: Scheduler
-  /** Whether the latest batch has left due rows for lack of time. */
-  isSweeping = false
   protected published: Array<Publication> = []
   private clients: Array<ClientWrite> = []
-  /** The seed of the batch that is being evaluated. */
+  /** The seed and the pace of the batch that is being evaluated. */
   private seed = 0
+  private pace: Pace | undefined
   /** The services whose due work is running. In a cycle of services, it must not start itself again. */
   private readonly runningDue = new Set<ServiceInstance>()
 
@@ -127,33 +144,31 @@ export abstract class Evaluator extends MachineState {
     return next
   }
 
-  /**
-   * Runs what is due, and then the entries of a batch. It leaves the rest of them once `takes` says no. If the time for due rows
-   * is over, it leaves them too, and the next batch goes on with those rows. So calls see what they would see without a limit.
-   */
-  evaluate({ entries, ...head }: Batch, takes?: (index: number) => boolean, isOver?: IsOver): Evaluation {
+  /** Runs what is due, and then the entries of a batch. */
+  evaluate({ entries, ...head }: Batch, pace?: Pace): Evaluation {
     const { active, scheduler } = this
     this.enter(head)
     this.seed = head.seed
-    if (!this.isSweeping) { for (const { dueWork } of active.services) dueWork.handledRows = 0 }
-    const handledBefore = this.handledRows
+    this.pace = pace
+    for (const { dueWork } of active.services) dueWork.handledRows = 0
     scheduler.enter(head.rules)
-    this.sweep(isOver)
+    this.sweep()
     scheduler.wake()
     const answers: Array<Answer> = []
     for (const entry of entries) {
-      // The last call may have made many rows due.
-      if (isOver !== undefined && answers.length > 0) this.sweep(isOver)
-      if (this.isSweeping || takes?.(answers.length) === false) break
+      // The last call may have made rows due, and this one should wait for them.
+      if (pace !== undefined && answers.length > 0) this.sweep()
+      if (pace?.takes(answers.length) === false) break
       answers.push(this.answer(entry, head.seed))
       scheduler.wake()
     }
     const { clients, ordinal, published } = this
+    this.pace = undefined
     this.clients = []
     this.published = []
     const services = this.takeWrites()
     const transactions = this.transactions.takeWrites()
-    const dueRows = this.handledRows - handledBefore
+    const dueRows = active.services.reduce((sum, { dueWork }) => sum + dueWork.handledRows, 0)
     return {
       // A trace shows only the start of a command, so what says most comes first.
       writeSet: { published, services, clients, transactions, head, entries: answers.length, dueRows, ordinal },
@@ -166,10 +181,6 @@ export abstract class Evaluator extends MachineState {
   /** See `Call.isFull`. Only an evaluator whose results all others take over may know it. */
   setFull(isFull: boolean): void {
     this.context.isFull = isFull || undefined
-  }
-
-  private get handledRows(): number {
-    return this.active.services.reduce((sum, { dueWork }) => sum + dueWork.handledRows, 0)
   }
 
   /** What has changed in the services since the last batch. */
@@ -306,7 +317,7 @@ export abstract class Evaluator extends MachineState {
     const { payload, procedure: name, request } = entry
     const found = this.find(entry.service, name)
     if (typeof found === "string") return this.unsupported(found)
-    const { procedure, procedure: { fullName: where, timeLimitMs: limitMs }, service } = found
+    const { procedure, procedure: { fullName: where }, service } = found
     const decoded = takeDecoded(entry) ?? procedure.payload.decode(payload)
     if (Exit.isFailure(decoded)) {
       return this.unsupported(`a payload does not match the Schema of ${where}: ${Cause.squash(decoded.cause)}`)
@@ -317,26 +328,31 @@ export abstract class Evaluator extends MachineState {
     if (typeof provided === "string") return this.unsupported(`in ${where}, ${provided}`)
     // An earlier call of the batch may have made something due.
     this.runDue(service, seed)
-    const frame = this.nextFrame({ service, where, cause: entry, limitMs }, seed, provided, speculation)
+    const reason = { _tag: "Call", call: entry, procedure } as const
+    const frame = this.nextFrame({ service, where, reason }, seed, provided, speculation)
     const decodeAgain = () => Option.getOrThrow(Exit.getSuccess(procedure.payload.decode(payload)))
     const seal = (exit: messages.Exit) => measureWithin(request, exit, this.limits, ownerOf(entry))
     const kept = service.call(name, procedure, decoded.value, decodeAgain, frame, seal)
     return kept.exit._tag === "Died" && this.obstacle !== undefined ? this.answerToObstacle(this.obstacle) : kept
   }
 
-  private sweep(isOver: IsOver | undefined): void {
-    this.isSweeping = !this.active.services.every((service) => this.runDue(service, this.seed, isOver))
+  private sweep(): void {
+    const { active: { services }, pace } = this
+    for (const service of pace === undefined ? services : pace.order(services)) this.runDue(service, this.seed)
   }
 
-  private runDue(service: ServiceInstance, seed: number, isOver?: IsOver): boolean {
-    if (service.dueWork.nextMs(this) > this.nowMs || this.runningDue.has(service)) return true
-    this.runningDue.add(service)
-    const isDone = service.dueWork.runOverdue(this, (where, cause) => {
+  private runDue(service: ServiceInstance, seed: number): void {
+    const { pace, runningDue } = this
+    const isDue = service.dueWork.nextMs(this) <= this.nowMs || pace?.hasRows(service) === true
+    if (!isDue || runningDue.has(service)) return
+    const isNested = runningDue.size > 0
+    runningDue.add(service)
+    service.dueWork.runOverdue(this, (where, row) => {
       const speculation = this.mayMeetLocks(service) ? this.scheduler.speculationOfDueWork(service) : undefined
-      return this.nextFrame({ service, where, cause, limitMs: defaultTimeLimitMs }, seed, undefined, speculation)
-    }, isOver)
-    this.runningDue.delete(service)
-    return isDone
+      const reason: Reason = row === undefined ? { _tag: "Deadline" } : { _tag: "Row", row }
+      return this.nextFrame({ service, where, reason }, seed, undefined, speculation)
+    }, pace && (() => pace.nextRow(service, isNested)))
+    runningDue.delete(service)
   }
 
   /** Prepares the next run of a handler. The services that it may call do their due work first, each for itself. */
@@ -351,6 +367,7 @@ export abstract class Evaluator extends MachineState {
     for (const used of this.inner.reachOf(service)) this.runDue(used, seed)
     this.surroundings.obstacles.met = undefined
     this.context.set(this, seed, this.ordinal++, provided)
+    this.pace?.begin(run)
     return this.begin(run, this.inner.frameOf(service, false, this.context, this.limits, speculation))
   }
 }

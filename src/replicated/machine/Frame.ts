@@ -9,6 +9,7 @@ import type { Changes } from "./Changes.ts"
 import type { EntryContext } from "./EntryContext.ts"
 import type { Limits } from "./limits.ts"
 import type { Dispatch } from "./Local.ts"
+import type { Overrun } from "./Runnable.ts"
 import type { Call } from "./Service.ts"
 
 /** The outcome of a handler that has succeeded. */
@@ -83,5 +84,5 @@ export interface Frame<Service> {
   readonly inherits: Context.Context<never> | undefined
   readonly isolation: Isolation<Service> | undefined
   /** The defect with which the handler dies at once, because an earlier run did not end. */
-  readonly overrun?: Error
+  readonly overrun?: Overrun
 }

@@ -86,6 +86,11 @@ export class InstalledState extends MachineState {
     return due === Infinity ? undefined : due
   }
 
+  /** Whether the latest batch has left something due. */
+  get isOverdue(): boolean {
+    return Math.min(this.serviceDue, timeOf(this.dateDue, this)) <= this.nowMs
+  }
+
   /**
    * The service's time at which a service, or one that it can reach, next runs without a call, as of this timestamp.
    */

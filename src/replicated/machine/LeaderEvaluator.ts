@@ -10,16 +10,17 @@ import { messageOf } from "../../internal/messageOf.ts"
 import { lentRows } from "../../model/table/Rows.ts"
 import * as Partitions from "../wire/partitions.ts"
 import * as TransactionWire from "../wire/transactions.ts"
-import type { Answer, Batch, Call, Restoration } from "./Batch.ts"
+import type { Answer, Batch, Call, Head, Restoration } from "./Batch.ts"
 import { movesBetween } from "./deploy/room.ts"
 import { storedStateOf, Upkeep } from "./deploy/Upkeep.ts"
 import { type Due, nothingDue } from "./DueWork.ts"
-import { Evaluator, type Run } from "./Evaluator.ts"
+import { type Evaluation, Evaluator, type Run } from "./Evaluator.ts"
 import type { Frame } from "./Frame.ts"
 import type { MachineState } from "./MachineState.ts"
 import { type Obstacle, refusalFor } from "./Obstacle.ts"
 import { effectsOf } from "./partitions/effects.ts"
 import type { Ownership } from "./partitions/Ownership.ts"
+import { Overrun } from "./Runnable.ts"
 import type { ServiceInstance, ServiceResult } from "./ServiceInstance.ts"
 import type { ServiceRecord } from "./ServiceRecord.ts"
 import type { KeptAnswer } from "./Sessions.ts"
@@ -33,7 +34,7 @@ import type { ServiceWrite } from "./WriteSet.ts"
 /** What an evaluator needs to know from its node. */
 export interface Policy {
   /** The defect of a run that has spoiled an earlier evaluation. */
-  readonly overrunOf: (run: Run) => Error | undefined
+  readonly overrunOf: (run: Run) => Overrun | undefined
   /** Whether another member may run other versions of the services, and so may serve a call that this node cannot. */
   readonly isDeploying: () => boolean
 }
@@ -47,7 +48,7 @@ interface Written {
 /** The evaluator of one leader, for as long as all its batches count. */
 export class LeaderEvaluator extends Evaluator {
   /** Set if one of these runs has made a change in place that cannot be stored. Then the batch and the evaluator are void. */
-  spoiled: { readonly runs: ReadonlyArray<Run>; readonly defect: Error } | undefined
+  spoiled: { readonly runs: ReadonlyArray<Run>; readonly defect: Overrun } | undefined
   readonly upkeep: Upkeep
   private runs: Array<Run> = []
   private readonly written = new Map<string, Written>()
@@ -78,11 +79,6 @@ export class LeaderEvaluator extends Evaluator {
     this.followOwnership()
   }
 
-  /** The latest handler to begin in this batch. */
-  get running(): Run | undefined {
-    return this.runs.at(-1)
-  }
-
   /** Whether it has something for the log, even without an entry. */
   get hasNews(): boolean {
     return this.active.services.some((service) => this.hasChanged(service))
@@ -96,6 +92,15 @@ export class LeaderEvaluator extends Evaluator {
         entry._tag === "Call" && entry.service !== TransactionWire.service &&
         this.services.get(entry.service)?.service.procedures.get(entry.procedure)?.timeLimitMs !== Infinity
       )
+  }
+
+  /** Makes a write set that runs nothing, not even what is due. So it keeps the service's time. */
+  pass(drafted: Head): Evaluation {
+    const { dateMs, nowMs, ordinal } = this
+    const head = { ...drafted, nowMs, dateOffsetMs: (dateMs ?? nowMs) - nowMs }
+    this.enter(head)
+    const nothing = { entries: 0, dueRows: 0, clients: [], transactions: [], services: [], published: [] }
+    return { writeSet: { head, ordinal, ...nothing }, answers: [], late: [], states: [] }
   }
 
   /** Call it after a time limit has stopped this evaluator. The cache would keep the rows that it has lent for good. */
@@ -193,7 +198,7 @@ export class LeaderEvaluator extends Evaluator {
       const problem = `it, or a call in its batch, changed the state of "${service.service.name}" in place; ${
         messageOf(cause)
       }`
-      this.spoiled = { runs, defect: new Error(problem, { cause }) }
+      this.spoiled = { runs, defect: new Overrun(problem, false, { cause }) }
     }
   }
 

@@ -150,6 +150,45 @@ export type DueHandler<State, Row, Change, Used extends string = never> = (
   call: Call,
 ) => Body<DueOutcome<State, Change>, never, Using<Used>>
 
+/** The time that the run of a row gets, whatever its node knows: all of its time limit, or enough for a quick run. */
+export type Allowance = "full" | "short"
+
+/** The procedure that the handler of a row will call. */
+export interface DueCall {
+  readonly service: string
+  readonly procedure: string
+  /** Default: its time limit, unless the same procedure has recently exceeded that. */
+  readonly allowance?: Allowance | undefined
+}
+
+/** Why the leader has given up the run of a row. */
+export interface Stop {
+  readonly message: string
+  /** Whether it has had the whole time limit. If not, it was stopped early because of an earlier overrun. */
+  readonly hadFullLimit: boolean
+}
+
+/** The options of `inTurns`. */
+export interface TurnOptions<State, Row, Change, Used extends string = never> {
+  /**
+   * Names the owner of the row with this key, such as a user. For a row that one owner has sent to another, it names the
+   * receiver and then the sender. Rows with one owner and no sender keep their order.
+   */
+  readonly ownersOf: (key: Key) => readonly [owner: string, sender?: string]
+  /** Gives a row the time limit of a procedure, and lets the rows of different procedures take turns. Default: none. */
+  readonly callOf?: (row: Row) => DueCall | undefined
+  /**
+   * Runs in place of the handler after that was stopped, and should note the fault in the row. It must remove the row, or
+   * change when it is due. Default: the row is skipped, as after a defect.
+   */
+  readonly onStop?: (
+    state: State,
+    row: Row,
+    stop: Stop,
+    call: Call,
+  ) => Body<DueOutcome<State, Change>, never, Using<Used>>
+}
+
 /**
  * The handlers of due rows, in the shape of the state: a handler if the state is a table, or an object with handlers
  * under the names of the state's tables.
@@ -272,8 +311,8 @@ export interface Definition<Rpcs extends Rpc.Any, State, Change, Used extends st
   readonly reentrant?: boolean
   readonly handlers: Handlers<Rpcs, State, Change, Used>
   /**
-   * Handles the rows of tables when they are due, the earliest first. Each entry of the log handles up to 256 rows before
-   * its calls. If more are due, further entries follow at once, and calls in between see the rows that still wait.
+   * Handles the rows of tables when they are due, the earliest first, and before the next calls. After 256 rows or a
+   * second, the service's calls go on in between, and see the rows that still wait. See also `inTurns`.
    */
   readonly onDue?: NoInfer<OnDue<State, Change, Used>>
   readonly deadlines?: NoInfer<Deadlines<State, Change, Used>>

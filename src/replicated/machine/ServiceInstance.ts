@@ -78,6 +78,7 @@ export class ServiceInstance {
     this.dueWork = new DueWork(service, {
       state: () => this.state,
       stateIn: (frame) => this.stateIn(frame),
+      overrunIn: ({ overrun }) => overrun,
       invoke: (where, frame, handle) => {
         this.use()
         return this.invoke(where, frame, (state, call) => handle(state, call))
@@ -115,6 +116,7 @@ export class ServiceInstance {
       return sealExit(exit)
     }
     try {
+      if (frame.overrun !== undefined) throw frame.overrun
       if (!isReadOnly) this.use()
       const { exit, given } = this.invoke(
         fullName,
@@ -176,8 +178,7 @@ export class ServiceInstance {
     frame: Frame<ServiceInstance>,
     handle: (state: unknown, call: Call, isAgain: boolean) => Body<A, E>,
   ): Handled<A, E> {
-    const { calls, context, inherits, isolation, limits, overrun } = frame
-    if (overrun !== undefined) throw overrun
+    const { calls, context, inherits, isolation, limits } = frame
     const { dateMs, isFull, partition, restoration } = context
     const [index, { quota }, { hiddenTables }] = [this.indexIn(frame), limits, this]
     const plain = { index, quota, dateMs, restoreIndex: restoration?.index, isFull, hiddenTables, partition }

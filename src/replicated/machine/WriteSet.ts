@@ -55,6 +55,17 @@ export const Publication = Schema.Struct({
 })
 export type Publication = typeof Publication.Type
 
+/** A run that was long enough to cost its node the leadership. It spares the next leader from finding that out again. */
+export const LongRun = Schema.Struct({
+  procedure: Schema.String,
+  actor: Schema.String,
+  sender: Schema.optionalKey(Schema.String),
+  ms: Schema.Natural,
+  /** Present if it has exceeded its time limit; see `replica/turns/Overruns.ts`. */
+  culprit: Schema.optionalKey(Schema.String),
+})
+export type LongRun = typeof LongRun.Type
+
 /** The result of a batch. */
 export const WriteSet = Schema.Struct({
   head: Head,
@@ -69,5 +80,7 @@ export const WriteSet = Schema.Struct({
   published: Schema.Array(Publication),
   /** Asks other leaders to wait so long for the next batch of this proposer; see `replica/writeSets/TimeLimits.ts`. */
   holdMs: Schema.optionalKey(Schema.Natural),
+  /** It changes no state, so older versions may pass over it. */
+  longRun: Schema.optionalKey(LongRun),
 })
 export type WriteSet = typeof WriteSet.Type

@@ -9,6 +9,7 @@ import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { safely } from "../../internal/time/timeLimit.ts"
 import type { Evaluator } from "../machine/Evaluator.ts"
 import { maxDueRowsPerBatch } from "../machine/limits.ts"
+import type { ServiceInstance } from "../machine/ServiceInstance.ts"
 
 const counted = (where: string): Metric.Counter<number> =>
   Metric.counter("synod_service_defects_total", {
@@ -70,6 +71,8 @@ export const make: Effect.Effect<Report, never, Scope.Scope> = Effect.gen(functi
 /** A backlog may last so long, by the service's clock. */
 const warnAfterMs = 60_000
 
+const isAtLimit = ({ dueWork }: ServiceInstance): boolean => dueWork.handledRows >= maxDueRowsPerBatch
+
 /** The services that have more due rows than a batch may handle. If that never ends, nor do the entries for them. */
 export class Backlogs {
   /** When to warn of each; `Infinity` once that is done. */
@@ -81,10 +84,10 @@ export class Backlogs {
   }
 
   /** Call it after each batch that this node has evaluated. Warns once per backlog. */
-  observe({ active, nowMs }: Evaluator): void {
-    for (const { dueWork: { handledRows }, service: { name } } of active.services) {
-      if (handledRows < maxDueRowsPerBatch) this.warnAtMs.delete(name)
-      else this.continues(name, nowMs)
+  observe({ active, nowMs }: Evaluator, isBehind = isAtLimit): void {
+    for (const service of active.services) {
+      if (isBehind(service)) this.continues(service.service.name, nowMs)
+      else this.warnAtMs.delete(service.service.name)
     }
   }
 

@@ -12,6 +12,7 @@
 import { Deferred, Effect, Option, type Scope } from "effect"
 import type { NodeId } from "../../model/NodeId.ts"
 import * as Catalogs from "../machine/catalog.ts"
+import type { Notice } from "../machine/Chain.ts"
 import * as ClusterVersion from "../machine/ClusterVersion.ts"
 import type { Evaluation } from "../machine/Evaluator.ts"
 import type { Limits } from "../machine/limits.ts"
@@ -41,6 +42,7 @@ import { makeStatus } from "./status.ts"
 import { BlockedRequests } from "./transactions/BlockedRequests.ts"
 import { CommitCoordinator } from "./transactions/CommitCoordinator.ts"
 import { TransactionRequests } from "./transactions/TransactionRequests.ts"
+import { LongReads } from "./turns/LongReads.ts"
 import { CommonRules, CommonServices } from "./versions.ts"
 import type { InstallerParts } from "./writeSets/Installer.ts"
 import { Leader } from "./writeSets/Leader.ts"
@@ -74,6 +76,7 @@ export interface Wiring {
 /** What is made before the other parts. */
 export interface Prepared extends Base, Wiring {
   readonly leader: NodeId | null
+  readonly longReads: LongReads
   readonly liveQueries: LiveQueries
   readonly viewRequests: ViewRequests
   readonly setAlarm: SetAlarm | undefined
@@ -87,12 +90,13 @@ export const assemble: (
 ) => Effect.Effect<Parts, never, Scope.Scope> = Effect.fnUntraced(function* (base, wiring, make) {
   const { core, options: { host } } = base
   const metrics = liveMetrics(yield* Effect.context<never>())
-  const liveQueries = new LiveQueries({ ...core, metrics, queries: () => parts.queries })
+  const longReads = new LongReads(core)
+  const liveQueries = new LiveQueries({ ...core, longReads, metrics, queries: () => parts.queries })
   const viewRequests = yield* followViews(core.self, core.watches, liveQueries)
   if (host?.onlyView !== undefined) viewRequests.enter(host.onlyView)
   const setAlarm = yield* makeAlarm(core.hostClock, wiring.clock, () => parts.queue.tick())
   const leader = Option.getOrNull(yield* core.log.leader)
-  const parts: Parts = make({ ...base, ...wiring, leader, liveQueries, viewRequests, setAlarm })
+  const parts: Parts = make({ ...base, ...wiring, leader, longReads, liveQueries, viewRequests, setAlarm })
   return parts
 })
 
@@ -143,7 +147,7 @@ export class Parts {
   protected readonly options: Options
 
   constructor(prepared: Prepared) {
-    const { checkpoints, clock, core, limits, liveQueries, options, setAlarm, viewRequests } = prepared
+    const { checkpoints, clock, core, limits, liveQueries, longReads, options, setAlarm, viewRequests } = prepared
     const { fork, hostClock, log, machine, origin, self, soon, timers } = this.core = core
     const { clusters, host, others = Effect.succeed([]), services } = this.options = options
     const [installedEnd, tick] = [() => this.applier.end, () => this.queue.tick()]
@@ -167,21 +171,24 @@ export class Parts {
       clock,
       identification,
       limits: limitsUnder,
+      awaitsRows: (entry) => this.leader.awaitsRows(entry),
       onTurn: this.onTurn,
     })
     const leader = this.leader = new Leader({
       ...core,
       queue,
       installedEnd,
+      hasReplayed: () => this.applier.hasReplayed,
       isCommon: (service, migration) => commonServices.lacking(service, migration).length === 0,
       isDeploying: () => commonServices.isDeploying,
     })
-    this.ticker = new Ticker(machine, clock, timers, tick, setAlarm)
+    this.ticker = new Ticker(machine, clock, timers, () => leader.tick(), setAlarm)
     this.coordinator = clusters && new CommitCoordinator({ ...core, clusters, clock })
 
     const reads = this.reads = new Reads(log, hostClock, timers, (effect) => soon(() => fork(effect)))
+    core.turns.isAwaitingLog = () => queue.isUnderWay || reads.isUnderWay
     const readClock = this.readClock = new ReadClock({ ...core, clock, tick })
-    this.queries = new Queries({ ...core, momentOf: (service) => readClock.momentOf(service) })
+    this.queries = new Queries({ ...core, longReads, momentOf: (service) => readClock.momentOf(service) })
     this.liveQueries = liveQueries
     this.partition = machine.ownership &&
       new LocalPartition(machine, () => liveQueries.runs.endAll(), () => leader.startOver())
@@ -195,7 +202,8 @@ export class Parts {
     const { onAnswered, onInstalled, onProgress, onRestored, onRowsReady } = this
     const rows = this.rows = options.rows && new RowKeeper({ ...core, ...options.rows, leader, onReady: onRowsReady })
     const compactor = this.compactor = prepared.compactor({ ...core, rows })
-    const events = { onInstalled, onAnswered }
+    const onNotice = (notice: Notice) => this.applier.hasReplayed && longReads.hear(notice)
+    const events = { onInstalled, onAnswered, onNotice }
     const engine = this.engine = prepared.engine({
       ...core,
       ...events,
@@ -450,6 +458,7 @@ export class Parts {
     this.queries.stop(why)
     this.core.watches.stop(why)
     this.liveQueries.stop(why)
+    this.core.turns.stop()
     this.stopConfirming()
   }
 }

@@ -1,21 +1,24 @@
 /**
- * Runs the handlers of reads on the installed state, in slices, and stops one that exceeds its time limit.
+ * Runs the handlers of reads on the installed state, in slices and in turns, and stops one that exceeds its time limit.
  *
  * @module
  */
 import { type Context, Exit, Option } from "effect"
+import { knobs } from "../../internal/knobs.ts"
 import type { Obstacle } from "../machine/Obstacle.ts"
 import { type Reads, ReadSet } from "../machine/ReadSet.ts"
+import { ofRead, type Runnable } from "../machine/Runnable.ts"
 import type { ServiceInstance } from "../machine/ServiceInstance.ts"
 import type { Timestamp } from "../machine/Timestamp.ts"
 import type { Lock } from "../machine/transactions/locks.ts"
 import { SpeculativeRun } from "../machine/transactions/SpeculativeRun.ts"
 import type * as messages from "../wire/messages.ts"
 import type { Core } from "./core.ts"
-import { maxOverruns } from "./limits.ts"
-import { overrun } from "./Overruns.ts"
 import type { Accepted } from "./payloads.ts"
-import { Recent } from "./Recent.ts"
+import { Backlog, type Item } from "./turns/Backlog.ts"
+import type { LongReads } from "./turns/LongReads.ts"
+import { culpritOf, defectAfter, lateMs } from "./turns/Overruns.ts"
+import { sliceMs } from "./turns/Turns.ts"
 
 /** A query that has passed its checks. */
 export interface Query {
@@ -42,116 +45,165 @@ export interface Basis {
   readonly hasCaller: boolean
 }
 
-interface Dependencies extends Pick<Core, "machine" | "timers" | "nowMs" | "seed"> {
+interface Dependencies extends Pick<Core, "machine" | "timers" | "turns" | "seed"> {
+  readonly longReads: LongReads
   readonly momentOf: (service: ServiceInstance) => Timestamp
 }
 
 /** A query to run. */
-interface Job {
+export interface Job {
+  readonly runnable: Runnable
   query: Query
   readonly awaited?: ReadonlyArray<Lock> | undefined
 }
 
-interface Queued extends Job {
+interface Queued extends Job, Item {
   readonly then: (reading: Reading) => void
 }
 
-/**
- * After a query was stopped, the same one fails at once for this long. Its client has usually sent it again already.
- */
-const rememberedMs = 60_000
+/** A query that has run in a slice. */
+interface Done {
+  readonly job: Job
+  readonly reading: Reading
+  readonly ms: number
+  readonly isInTime: boolean
+}
 
-/** If a stop comes this late, the whole process may have been paused. So the query gets one more run. */
-const lateMs = 250
-
-/** The time limit of a whole slice. A query that is cut off by it runs again alone, with its own limit. */
+/** The time limit of a whole slice. A query that is cut off by it runs again in a turn of its own. */
 const togetherMs = 100
 
-/**
- * After a slice this long, the node rests. Hundreds of reads that wait for the disk would cost it the leadership.
- */
-const [sliceMs, restMs] = [20, 1]
-
-const limitOf = ({ accepted }: Query): number => accepted.located.procedure.timeLimitMs
+export const runnableOf = ({ accepted, request }: Query): Runnable => ofRead(accepted.located.procedure, request)
 
 /**
  * The reads of one replica. Setting a time limit costs more than most reads, so those that come together share one.
  */
 export class Queries {
-  private readonly queued: Array<Queued> = []
-  private overruns = new Recent<Error>(maxOverruns)
-  private forgetAtMs = 0
+  private readonly waiting: Backlog<Queued>
+  private isAwake = false
   private readonly with: Dependencies
 
   constructor(dependencies: Dependencies) {
     this.with = dependencies
+    this.waiting = new Backlog({
+      turns: dependencies.turns,
+      isSlow: (job) => this.isSlow(job),
+      isBlocked: (job) => this.isBlocked(job),
+      wake: this.wake,
+    })
+    dependencies.longReads.listeners.add(() => this.waiting.unblock())
   }
 
   /** Runs a query in its turn. A linearizable one names the locks that it has already waited for. */
-  soon(query: Query, awaited: Queued["awaited"], then: Queued["then"]): void {
+  soon(query: Query, awaited: Queued["awaited"], then: Queued["then"], onSetAside?: () => void): void {
     const { machine, timers } = this.with
-    const isQuick = limitOf(query) === Infinity && machine.tables === undefined
-    if (isQuick || timers.soon === undefined) return then(this.now(query, awaited))
-    if (this.queued.push({ query, awaited, then }) === 1) timers.soon(() => this.flush())
+    const isQuick = query.accepted.located.procedure.timeLimitMs === Infinity && machine.tables === undefined
+    if (isQuick) return then(this.read(query, awaited))
+    const job = { query, awaited, then, runnable: runnableOf(query), onSetAside }
+    const reading = timers.soon === undefined && this.waiting.size === 0 ? this.now(job) : undefined
+    if (reading !== undefined) return then(reading)
+    this.waiting.push(job)
+    this.wake()
   }
 
-  /** Runs a query at once. */
-  now(query: Query, awaited?: Queued["awaited"]): Reading {
-    const { nowMs, timers: { within } } = this.with
-    if (within === undefined || limitOf(query) === Infinity) return this.read(query, awaited)
-    const attempt = (one: Query) => within(limitOf(one), () => this.read(one, awaited))
-    const dueMs = nowMs() + limitOf(query)
-    const again = () => nowMs() > dueMs + lateMs ? attempt(decodedAgain(query)) : Option.none()
-    return Option.getOrElse(Option.orElse(attempt(query), again), () => this.stopped(query))
+  /** Whether a query needs a turn of its own. One in quarantine does not, since it dies at once. */
+  isSlow({ query, runnable }: Job): boolean {
+    const { turns } = this.with
+    return turns.isSlow(runnable) && turns.overruns.defectOf(query, nameOf) === undefined
   }
 
-  /** Runs queries at once, until this time has passed. Returns the readings of the first ones, and at least one. */
+  /** Whether a query has to wait until the other nodes know that it is long. */
+  isBlocked(job: Job): boolean {
+    return this.isSlow(job) && this.with.longReads.mustWait(job.runnable)
+  }
+
+  /** Runs a query at once, with a time limit of its own. Returns `undefined` if it has turned out to be long, and must wait. */
+  now(job: Job): Reading | undefined {
+    return this.within(job, this.with.longReads.limitOf(job.runnable))
+  }
+
+  /** Runs quick queries at once, until this time has passed. Returns the readings of the first ones; none if the first is slow. */
   some(jobs: ReadonlyArray<Job>, limitMs: number): ReadonlyArray<Reading> {
-    const readings = jobs.length > 1 && this.with.timers.within !== undefined ? this.slice(jobs, limitMs) : []
-    const [first] = jobs
-    return readings.length > 0 || first === undefined ? readings : [this.now(first.query, first.awaited)]
+    const { machine: { tables }, timers: { within } } = this.with
+    if (jobs.length === 1 || within === undefined) return jobs.slice(0, 1).flatMap((job) => this.now(job) ?? [])
+    const done: Array<Done> = []
+    const run = () => this.runInto(done, jobs, limitMs)
+    const isTimed = jobs.some(({ runnable }) => runnable.limitMs < Infinity)
+    const wasStopped = Option.isNone(isTimed ? within(togetherMs, run) : Option.some(run()))
+    tables?.prefetcher.learn()
+    // A handler that has ended since the stop may have caught it as an error.
+    const kept = wasStopped ? done.filter(({ isInTime }) => isInTime) : done
+    for (const { job, ms } of kept) this.ran(job, ms, true)
+    const stopped = wasStopped ? jobs[kept.length] : undefined
+    if (stopped !== undefined) {
+      stopped.query = decodedAgain(stopped.query)
+      this.ran(stopped, togetherMs, false)
+    }
+    return kept.map(({ reading }) => reading)
   }
 
   /** Sends the waiting queries elsewhere, because the replica stops. */
   stop(why: string): void {
-    for (const { then } of this.queued.splice(0)) then({ ...died(why), obstacle: { why, isLasting: false } })
+    for (const { then } of this.waiting.clear()) then({ ...died(why), obstacle: { why, isLasting: false } })
   }
 
-  private flush(): void {
-    const { queued, with: { timers } } = this
-    const readings = queued.length > 1 ? this.slice(queued, sliceMs) : []
-    const done = queued.splice(0, Math.max(readings.length, 1))
-    if (queued.length > 0) timers.after(restMs, () => this.flush())
-    done.forEach(({ awaited, query, then }, at) => then(readings[at] ?? this.now(query, awaited)))
+  private readonly wake = (): void => {
+    if (this.isAwake) return
+    this.isAwake = true
+    const { after, soon } = this.with.timers
+    if (soon === undefined) after(0, this.flush)
+    else soon(this.flush)
   }
 
-  /** The readings of the first queries; none if the very first one takes too long. */
-  private slice(queued: ReadonlyArray<Job>, limitMs: number): ReadonlyArray<Reading> {
-    const { machine: { tables }, nowMs, timers: { within } } = this.with
-    const [requests, untilMs] = [queued.map(({ query }) => query.request), nowMs() + limitMs]
-    const readings: Array<Reading> = []
-    let inTime = 0
-    const run = () => {
-      for (const { awaited, query } of queued) {
-        tables?.prefetcher.before(requests, readings.length)
-        readings.push(this.read(query, awaited))
-        if (nowMs() >= untilMs) return
-        inTime++
-      }
+  private readonly flush = (): void => {
+    const { waiting, with: { timers, turns } } = this
+    if (!turns.mayRun("reads", this.flush)) return
+    const slow = waiting.takeSlow()
+    const jobs = slow === undefined ? waiting.takeSlice((_, at) => at < knobs.maxBatchRequests) : [slow]
+    const readings = jobs.length === 0 ? [] : turns.slice("reads", () => this.some(jobs, sliceMs))
+    waiting.unshift(jobs.slice(readings.length))
+    this.isAwake = waiting.isReady
+    if (this.isAwake) timers.after(0, this.flush)
+    readings.forEach((reading, at) => jobs[at]?.then(reading))
+  }
+
+  private within(job: Job, limitMs: number, mayTryAgain = true): Reading | undefined {
+    const { longReads, timers: { within }, turns } = this.with
+    const beginMs = turns.nowMs()
+    const read = () => this.read(job.query, job.awaited)
+    const reading = within === undefined || limitMs === Infinity ? read() : Option.getOrUndefined(within(limitMs, read))
+    const ms = turns.nowMs() - beginMs
+    this.ran(job, reading === undefined ? limitMs : ms, reading !== undefined)
+    if (reading !== undefined) {
+      longReads.ended(job.runnable, ms)
+      return reading
     }
-    if (queued.every(({ query }) => limitOf(query) === Infinity)) run()
-    else if (within !== undefined && Option.isNone(within(togetherMs, run))) {
-      // A handler that has ended since may have caught the stop as an error.
-      readings.length = inTime
-      const stopped = queued[inTime]
-      if (stopped !== undefined) stopped.query = decodedAgain(stopped.query)
+    job.query = decodedAgain(job.query)
+    if (limitMs < turns.overruns.allowedMs(job.runnable)) return undefined
+    return mayTryAgain && ms > limitMs + lateMs ? this.within(job, limitMs, false) : this.stopped(job, limitMs)
+  }
+
+  private runInto(done: Array<Done>, jobs: ReadonlyArray<Job>, limitMs: number): void {
+    const { machine: { tables }, turns } = this.with
+    const requests = jobs.map(({ query }) => query.request)
+    let lapMs = turns.nowMs()
+    const untilMs = lapMs + limitMs
+    for (const job of jobs) {
+      tables?.prefetcher.before(requests, done.length)
+      const reading = this.read(job.query, job.awaited)
+      const nowMs = turns.nowMs()
+      done.push({ job, reading, ms: nowMs - lapMs, isInTime: nowMs < untilMs })
+      if (nowMs >= untilMs) return
+      lapMs = nowMs
     }
-    tables?.prefetcher.learn()
-    return readings
+  }
+
+  private ran({ query, runnable }: Job, ms: number, hasEnded: boolean): void {
+    const { turns } = this.with
+    if (turns.overruns.defectOf(query, nameOf) === undefined) turns.ran(runnable, ms, hasEnded)
   }
 
   private read(query: Query, awaited: Queued["awaited"]): Reading {
-    const defect = this.overruns.isEmpty ? undefined : this.overrunOf(query)
+    const defect = this.with.turns.overruns.defectOf(query, nameOf)
     if (defect !== undefined) return died(defect.message)
     const { machine, momentOf, seed } = this.with
     const { accepted: { located, payload }, provided, request } = query
@@ -176,16 +228,15 @@ export class Queries {
     return { exit, hasToldTime, obstacle, locks, basis }
   }
 
-  private overrunOf(query: Query): Error | undefined {
-    if (this.with.nowMs() >= this.forgetAtMs) this.overruns = new Recent(maxOverruns)
-    return this.overruns.get(nameOf(query))
-  }
-
-  private stopped(query: Query): Reading {
-    const defect = overrun(limitOf(query))
-    this.overruns.set(nameOf(query), defect)
-    this.forgetAtMs = this.with.nowMs() + rememberedMs
-    this.with.machine.surroundings.onDefect(query.accepted.located.procedure.fullName, defect)
+  /** Its client has usually sent the query again already. */
+  private stopped({ query, runnable }: Job, allowedMs: number): Reading {
+    const { longReads, machine, turns: { overruns } } = this.with
+    const defect = defectAfter(allowedMs, runnable)
+    const culprit = defect.hadFullLimit ? culpritOf(runnable) : undefined
+    if (culprit !== undefined) overruns.add(runnable.procedure, culprit)
+    longReads.ended(runnable, allowedMs, culprit)
+    overruns.quarantine(nameOf(query), defect)
+    machine.surroundings.onDefect(runnable.procedure, defect)
     return died(defect.message)
   }
 }

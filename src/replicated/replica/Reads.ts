@@ -63,6 +63,11 @@ export class Reads {
     this.forkSoon = forkSoon
   }
 
+  /** Whether any read waits. */
+  get isUnderWay(): boolean {
+    return this.waiting.length + this.asking.length + this.confirmed.length > 0
+  }
+
   /** Runs a read when the state contains everything decided before this call. */
   whenCurrent(read: Read): void {
     if (this.waiting.length >= maxWaitingReads) {

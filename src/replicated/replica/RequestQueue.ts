@@ -11,11 +11,16 @@ import { type Answer, type Batch, Configure, type Entry } from "../machine/Batch
 import * as ClusterVersion from "../machine/ClusterVersion.ts"
 import * as Limits from "../machine/limits.ts"
 import type { MachineState } from "../machine/MachineState.ts"
+import * as Runnable from "../machine/Runnable.ts"
 import type { NotLeader, Unavailable, Unknown } from "../wire/messages.ts"
+import { service as transactions } from "../wire/transactions.ts"
 import type { ServiceClock } from "./clocks.ts"
 import type { Identification } from "./cluster.ts"
 import type { Core } from "./core.ts"
-import { maxOpenRequests } from "./limits.ts"
+import { maxCallsPerActor, maxOpenRequests } from "./limits.ts"
+import { Backlog, type Item } from "./turns/Backlog.ts"
+import { nameOfCall } from "./turns/Overruns.ts"
+import type { Turns } from "./turns/Turns.ts"
 
 /** The outcome of a request whose batch is not known to be decided. It reveals nothing that a handler has computed. */
 export type Unanswered = Omit<NotLeader, "id"> | Omit<Unavailable, "id"> | Omit<Unknown, "id">
@@ -27,7 +32,7 @@ export type Outcome = Answer | Unanswered
 export type Resolve = (outcome: Outcome) => void
 
 /** An entry, and the callback for its outcome. */
-export interface Request {
+export interface Request extends Item {
   readonly entry: Entry
   /** The `JsonLength` of its payload. */
   readonly length: number
@@ -53,7 +58,10 @@ export const outcomeOf = (cause: Cause.Cause<ProposeError>): Unanswered => {
   return isInDoubt ? unknown : unavailable(error.message)
 }
 
-interface Dependencies extends Pick<Core, "origin" | "seed" | "soon"> {
+interface Dependencies extends Pick<Core, "machine" | "origin" | "seed" | "soon"> {
+  readonly turns: Turns
+  /** Whether an entry must wait for the due rows of its service. */
+  readonly awaitsRows: (entry: Entry) => boolean
   readonly clock: ServiceClock
   readonly identification: Identification
   /** The limits for batches under these rules. */
@@ -63,14 +71,22 @@ interface Dependencies extends Pick<Core, "origin" | "seed" | "soon"> {
 }
 
 const overloaded = unavailable("too many requests wait at this replica; try again later")
+const crowded: Unanswered = {
+  _tag: "Unavailable",
+  why: `${maxCallsPerActor} calls wait already for this actor; try again later`,
+  code: "NoRoom",
+}
 const ignore: Resolve = () => {}
 
-/** All requests of one turn of the event loop go into the log together, and batches do not wait for each other. */
+/**
+ * All requests of one turn of the event loop go into the log together, and batches do not wait for each other.
+ * If they are too many or too slow for one batch, their actors take turns.
+ */
 export class RequestQueue {
-  private waiting: Array<Request> = []
+  private readonly waiting: Backlog<Request>
   /** The requests of batches that did not count, in order. They come before the waiting ones. */
   private again: Array<Request> = []
-  /** How many requests have no outcome yet: those in both lists, and those that an engine has taken. */
+  /** How many requests have no outcome yet: those that wait, and those that an engine has taken. */
   private open = 0
   private ticking: "wanted" | "under way" | undefined
   private isAwake = false
@@ -78,19 +94,42 @@ export class RequestQueue {
   private readonly with: Dependencies
 
   constructor(dependencies: Dependencies) {
-    this.with = dependencies
+    const { awaitsRows, turns } = this.with = dependencies
+    this.waiting = new Backlog({
+      turns,
+      laneOf: ({ entry, runnable }) => entry._tag === "Call" ? `${entry.service} ${runnable.actor}` : "",
+      isSlow: (request) => this.isSlow(request),
+      isBlocked: ({ entry }) => awaitsRows(entry),
+      wake: () => this.wake(),
+    })
   }
 
-  /** Whether neither a request nor a tick waits. */
+  /** Whether neither a request nor a tick could be taken now. */
   get isEmpty(): boolean {
-    return this.waiting.length + this.again.length === 0 && this.ticking !== "wanted"
+    return !this.waiting.isReady && this.again.length === 0 && !this.wantsTick
   }
 
-  /** Queues an entry, or reports why it cannot. */
-  add(entry: Entry, length: number, resolve: Resolve): void {
+  get wantsTick(): boolean {
+    return this.ticking === "wanted"
+  }
+
+  /** Whether any request has been taken, and has no outcome yet. */
+  get isUnderWay(): boolean {
+    return this.open > this.waiting.size + this.again.length
+  }
+
+  /** The slow call that has the turn. The next batch has no other. */
+  get slow(): Request | undefined {
+    return this.waiting.slow
+  }
+
+  /** Queues an entry, or reports why it cannot. `onSetAside` is called if it has to wait for a slow call. */
+  add(entry: Entry, length: number, resolve: Resolve, onSetAside?: () => void): void {
     if (this.open >= maxOpenRequests) return resolve(overloaded)
+    const request = { entry, length, resolve, runnable: this.runnableOf(entry), onSetAside }
+    if (this.waiting.aheadOf(request) >= maxCallsPerActor) return resolve(crowded)
     this.open++
-    this.waiting.push({ entry, length, resolve })
+    this.waiting.push(request)
     this.wake()
   }
 
@@ -99,6 +138,11 @@ export class RequestQueue {
     if (this.ticking === "under way") return
     this.ticking = "wanted"
     this.wake()
+  }
+
+  /** Call it when calls may no longer have to wait for due rows. */
+  unblock(): void {
+    this.waiting.unblock()
   }
 
   /** Gives the engine a turn, even if nothing waits. */
@@ -116,7 +160,7 @@ export class RequestQueue {
   ): Draft {
     const [requests, limits] = [this.shift(maxCount), this.with.limits(rules)]
     if (maxCount > 0 && !Limits.equals(after.limits, limits)) {
-      requests.unshift({ entry: Configure({ limits }), length: 0, resolve: ignore })
+      requests.unshift({ entry: Configure({ limits }), length: 0, resolve: ignore, runnable: Runnable.bookkeeping })
     }
     if (this.ticking === "wanted") this.ticking = "under way"
     return { requests, batch: this.batchOf(requests, rules, after.batches) }
@@ -143,7 +187,7 @@ export class RequestQueue {
   /** Ends all requests that have no batch yet. */
   refuse(outcome: Unanswered): void {
     this.ticking = undefined
-    this.fail([...this.again.splice(0), ...this.waiting.splice(0)], outcome)
+    this.fail([...this.again.splice(0), ...this.waiting.clear()], outcome)
   }
 
   private readonly turn = (): void => {
@@ -151,15 +195,31 @@ export class RequestQueue {
     this.with.onTurn()
   }
 
+  private runnableOf(entry: Entry): Runnable.Runnable {
+    if (entry._tag !== "Call" || entry.service === transactions) return Runnable.bookkeeping
+    const found = this.with.machine.find(entry.service, entry.procedure)
+    return typeof found === "string" ? Runnable.bookkeeping : Runnable.ofCall(found.procedure, entry)
+  }
+
+  /** A call that has its answer already, or dies at once, needs no turn of its own. */
+  private isSlow({ entry, runnable }: Request): boolean {
+    const { machine: { sessions }, turns } = this.with
+    if (entry._tag !== "Call" || !turns.isSlow(runnable)) return false
+    return !sessions.knows(entry.session, entry.request) && turns.overruns.defectOf(entry, nameOfCall) === undefined
+  }
+
   private shift(maxCount: number): Array<Request> {
-    if (this.again.length > 0) this.waiting = [...this.again.splice(0), ...this.waiting]
-    let [count, length] = [0, 0]
-    for (const request of this.waiting) {
-      if (count === maxCount || length >= knobs.fullBatchLength) break
-      count++
+    if (maxCount === 0) return []
+    const slow = this.waiting.takeSlow()
+    if (slow !== undefined) return [slow]
+    if (this.again.length > 0) this.waiting.unshift(this.again.splice(0))
+    let length = 0
+    return this.waiting.takeSlice((request, at) => {
+      if (at === 0) length = 0
+      const fits = at < maxCount && length < knobs.fullBatchLength
       length += request.length
-    }
-    return this.waiting.splice(0, count)
+      return fits
+    })
   }
 
   private batchOf(requests: ReadonlyArray<Request>, rules: number, seen: number): Batch {

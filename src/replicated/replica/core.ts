@@ -37,6 +37,7 @@ import * as Defects from "./Defects.ts"
 import { MemoryBudget } from "./MemoryBudget.ts"
 import type { Options } from "./options.ts"
 import { TrafficMeter } from "./TrafficMeter.ts"
+import { sliceMs, Turns } from "./turns/Turns.ts"
 import { Watches } from "./Watches.ts"
 
 /** The class of a replica's state machine. A simulation provides a subclass, which notes what the machine does. */
@@ -56,6 +57,7 @@ export interface Core {
   readonly dataVersions: DataVersions
   readonly budget: MemoryBudget
   readonly meter: TrafficMeter
+  readonly turns: Turns
   readonly backlogs: Defects.Backlogs
   readonly onDefect: Defects.Report
   readonly compactAfterLength: number
@@ -151,6 +153,7 @@ export const makeCore: (
       watches,
       dataVersions: new DataVersions(machine),
       budget,
+      turns: new Turns({ after: timers.after, nowMs: timers.clock ?? nowMs }),
       backlogs,
       onDefect,
       compactAfterLength,
@@ -195,9 +198,6 @@ export function* supervise<E>(
   )
   return failure
 }
-
-/** A node may stop for 50 ms. That leaves time for the last row of a slice, and for sending what it has changed. */
-const sliceMs = 10
 
 /** Under virtual timers, work takes no time. So a simulation repeats its slices exactly. */
 const slicesOf = ({ within }: Timers, clock: Clock.Clock): BeginSlice =>

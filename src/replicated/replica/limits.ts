@@ -11,6 +11,9 @@ export const defaultMaxPayloadLength = 1_048_576
 /** The most requests that wait for the log, or for their outcome. */
 export const maxOpenRequests = 65_536
 
+/** The most calls that wait for one actor, so that it leaves room for those of others. */
+export const maxCallsPerActor = 16_384
+
 /** The most reads that wait for the next read index. */
 export const maxWaitingReads = 65_536
 

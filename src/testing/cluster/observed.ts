@@ -54,9 +54,9 @@ export const observed = (Base: typeof StateMachine, observer: Observer): typeof 
     override fork(policy: Policy): LeaderEvaluator {
       const evaluator = super.fork(policy)
       const evaluate = evaluator.evaluate.bind(evaluator)
-      evaluator.evaluate = (batch, isEnough) =>
+      evaluator.evaluate = (batch, pace) =>
         during(batch, (defects) => {
-          const evaluation = evaluate(batch, isEnough)
+          const evaluation = evaluate(batch, pace)
           byId.set(idOf(batch), { batch, answers: evaluation.answers, late: evaluation.late, defects })
           return evaluation
         })

@@ -2,10 +2,11 @@ import { expect, it } from "vitest"
 import { InvariantViolation } from "../../../src/internal/invariant.ts"
 import { done, KeepAlive } from "../../../src/replicated/machine/Batch.ts"
 import type { Evaluation } from "../../../src/replicated/machine/Evaluator.ts"
+import { bookkeeping } from "../../../src/replicated/machine/Runnable.ts"
 import type { RequestQueue } from "../../../src/replicated/replica/RequestQueue.ts"
 import { HeldAnswers } from "../../../src/replicated/replica/writeSets/HeldAnswers.ts"
 
-const request = { entry: KeepAlive({ session: "s" }), length: 0, resolve: () => {} }
+const request = { entry: KeepAlive({ session: "s" }), length: 0, resolve: () => {}, runnable: bookkeeping }
 
 const proposal = (id: string, seen: number, others = {}) => ({
   id,
@@ -13,6 +14,7 @@ const proposal = (id: string, seen: number, others = {}) => ({
   requests: [request],
   isAlone: false,
   hasUpkeep: false,
+  isFullOfRows: false,
   ...others,
 })
 

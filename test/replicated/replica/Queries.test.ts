@@ -45,7 +45,7 @@ describe("A crowd of slow reads", () => {
   world("leaves the node time for other work, and is answered in order", (log) =>
     Effect.gen(function* () {
       const { answers, runs } = yield* crowd(log)
-      expect(runs).toBe(2)
+      expect(runs).toBe(1)
       expect((yield* answers).map(valueOf)).toEqual([...Array(40).keys()])
     }))
 

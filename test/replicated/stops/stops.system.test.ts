@@ -18,6 +18,7 @@ import { OnStore } from "../../../src/replicated/machine/rows/OnStore.ts"
 import { tablesIn } from "../../../src/replicated/machine/rows/StoredTables.ts"
 import { StateMachine } from "../../../src/replicated/machine/StateMachine.ts"
 import { Machine } from "../../../src/replicated/replica/core.ts"
+import { briefMs, shortMs } from "../../../src/replicated/replica/turns/Overruns.ts"
 import { Call, Query, type Response } from "../../../src/replicated/wire/messages.ts"
 import * as Wire from "../../../src/replicated/wire/transactions.ts"
 import { Stores } from "../../../src/storage/rows/Store.ts"
@@ -77,7 +78,8 @@ class Stopper {
     return {
       ...timers,
       within: (limitMs, run) => {
-        const isOwnLimit = limitMs === readLimitMs
+        // A read that has been stopped leaves its query, and then its procedure, on probation.
+        const isOwnLimit = [readLimitMs, shortMs, briefMs].includes(limitMs)
         this.lingersUntilMs = this.mode === "endless" ? Infinity : 0
         if (this.mode === "endless") return within(200, run)
         if (this.mode === "off" || limitMs > readLimitMs || (isOwnLimit && this.draw() < 0.7)) {

@@ -45,6 +45,12 @@ class Backfill {
     this.resources = resources
   }
 
+  /** Goes on from where another one has come to. */
+  continueFrom({ cursors, finished }: Backfill): void {
+    for (const [table, cursor] of cursors) this.cursors.set(table, cursor)
+    for (const table of finished) this.finished.add(table)
+  }
+
   /** Whether there is more to do. */
   concerns(state: StoredState): boolean {
     return this.tablesBehind(state).length > 0
@@ -167,6 +173,11 @@ export class Upkeep {
   /** Whether nothing is left, not even for later. */
   get isDone(): boolean {
     return this.open.size === 0
+  }
+
+  /** Goes on from the upkeep of an earlier evaluator, all of whose slices are installed. */
+  continueFrom({ backfills }: Upkeep): void {
+    for (const [{ service }, backfill] of backfills) this.named(service.name)[1].continueFrom(backfill)
   }
 
   /** Begins anew with a service that has got rows from another version. */

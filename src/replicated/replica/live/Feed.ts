@@ -17,7 +17,8 @@ import type { ReadClock } from "../clocks.ts"
 import { middlewareTimeoutMs } from "../limits.ts"
 import type { Read, Reads } from "../Reads.ts"
 import type { BlockedRequests } from "../transactions/BlockedRequests.ts"
-import { type Client, type LiveQueries, sliceMs } from "./LiveQueries.ts"
+import { sliceMs } from "../turns/Turns.ts"
+import type { Client, LiveQueries } from "./LiveQueries.ts"
 import type { Reader, Result } from "./Runs.ts"
 
 /** Passes an answer through middleware, which gives another, or none. Returns a function that gives up. */
@@ -130,6 +131,10 @@ export class Feed implements Client {
     return hasWork && this.cancelScreening === undefined && (this.awaited.length > 0 || !this.isPushed)
   }
 
+  get next(): Reader | undefined {
+    return this.stale.values().next().value
+  }
+
   /** Adds a query whose first answer is on its way. It takes part in rounds once `answered` is called. */
   add(subscription: Subscription, { run }: Result): void {
     const { subscriptions, with: { liveQueries } } = this
@@ -178,10 +183,10 @@ export class Feed implements Client {
     this.with.reads.whenCurrent({ onCurrent, onRefused })
   }
 
-  step(): void {
+  step(hasTurn: boolean): void {
     const { stale, with: { liveQueries } } = this
     const round = this.round ??= new Round(this.barriers.splice(0))
-    const refreshed = liveQueries.refresh(stale, round.sliceMs)
+    const refreshed = liveQueries.refresh(stale, round.sliceMs, hasTurn)
     if (stale.size > 0) round.advance(refreshed.keys(), stale)
     const isComplete = stale.size === 0 || round.isHopeless
     if (isComplete) this.finishRound()

@@ -1,35 +1,44 @@
 /**
- * Runs the live queries of a replica: each once at its start, and again when its answer may have changed. The reruns take
- * a bounded share of the node's time, and connections take turns.
+ * Runs the live queries of a replica: each once at its start, and again when its answer may have changed. The reruns are
+ * a class of the scheduler. Connections wait in the lane of the actor whose query they need next.
  *
  * @module
  */
 import { Array as Arr } from "effect"
 import { knobs } from "../../../internal/knobs.ts"
+import { bookkeeping } from "../../machine/Runnable.ts"
 import type { Core } from "../core.ts"
 import type { Queries } from "../Queries.ts"
+import { Backlog, type Item } from "../turns/Backlog.ts"
+import type { LongReads } from "../turns/LongReads.ts"
+import { restMs, sliceMs } from "../turns/Turns.ts"
 import type { LiveMetrics } from "./metrics.ts"
 import { type Reader, type Result, Runs } from "./Runs.ts"
 
-/** How long reruns go on before other work has a turn. */
-export const sliceMs = 10
-
-/** Reruns may take this long at full speed. Beyond that, they get a fifth of the node's time. */
-const [burstMs, share] = [250, 1 / 5]
+/** Probes of a procedure take at most this part of the time. */
+const shareOfProbes = 1 / 100
 
 /** The live queries of one connection. */
 export interface Client {
   /** Whether it has work, and may do it now. */
   readonly isReady: boolean
-  /** Does a slice of that work. */
-  step(): void
+  /** The query that it will bring up to date first, if any. */
+  readonly next: Reader | undefined
+  /** Does a slice of that work. It may begin with one slow query if it has the turn for that. */
+  step(hasTurn: boolean): void
   /** Ends all its queries. */
   dismiss(why: string): void
 }
 
-interface Dependencies extends Pick<Core, "machine" | "after" | "soon" | "nowMs"> {
+interface Dependencies extends Pick<Core, "machine" | "after" | "soon" | "turns"> {
   readonly queries: () => Queries
+  readonly longReads: LongReads
   readonly metrics: LiveMetrics
+}
+
+/** A connection that waits for its next step. */
+interface Ready extends Item {
+  readonly client: Client
 }
 
 /** A reader that waits for its first answer. */
@@ -41,21 +50,28 @@ export class LiveQueries {
   /** The connections with queries, and how many they have together. */
   private readonly clients = new Set<Client>()
   private count = 0
-  private readonly ready = new Set<Client>()
+  private readonly ready: Backlog<Ready>
+  /** The connections in that backlog. */
+  private readonly waiting = new Set<Client>()
   /** By the key of a first run that is queued. */
   private readonly starting = new Map<string, Array<Starting>>()
   private isScheduled = false
-  private cancelRest: () => void = () => {}
-  /** How long reruns may take before they must rest, and when that was counted. */
-  private creditMs = burstMs
-  private countedMs: number
+  /** When each procedure was last probed, or else first had the chance. */
+  private readonly probedMs = new Map<string, number>()
   private readonly with: Dependencies
 
   constructor(dependencies: Dependencies) {
     this.with = dependencies
     this.runs = new Runs(dependencies.machine)
     this.metrics = dependencies.metrics
-    this.countedMs = dependencies.nowMs()
+    this.ready = new Backlog({
+      turns: dependencies.turns,
+      isSlow: ({ client: { next } }) => next !== undefined && this.isSlow(next),
+      isBlocked: ({ client: { next } }) =>
+        next !== undefined && this.isSlow(next) && dependencies.queries().isBlocked(next),
+      wake: () => this.schedule(),
+    })
+    dependencies.longReads.listeners.add(() => this.ready.unblock())
   }
 
   get isEmpty(): boolean {
@@ -70,7 +86,7 @@ export class LiveQueries {
   }
 
   /** Gets the first answer of a reader. `then` must let it join the run at once, if at all. */
-  begin(reader: Reader, then: Starting[1]): void {
+  begin(reader: Reader, then: Starting[1], onSetAside?: () => void): void {
     this.runs.observe()
     const known = this.runs.find(reader)
     if (known !== undefined && !known.run.hasTime) return then(known)
@@ -89,24 +105,31 @@ export class LiveQueries {
         other.hasCaller = true
         this.begin(other, own)
       }
-    })
+    }, onSetAside)
   }
 
   /**
    * Brings the first of these readers up to date, for about this long, and removes them from the set. One whose run still
-   * holds gets no result.
+   * holds gets no result. It ends before a slow query, unless that comes first and has the turn.
    */
-  refresh<R extends Reader>(stale: Set<R>, limitMs: number): ReadonlyMap<R, Result | undefined> {
-    const { runs, with: { nowMs, queries } } = this
-    const [endMs, done] = [nowMs() + limitMs, new Map<R, Result | undefined>()]
+  refresh<R extends Reader>(stale: Set<R>, limitMs: number, hasTurn: boolean): ReadonlyMap<R, Result | undefined> {
+    const { runs, with: { queries, turns: { nowMs } } } = this
+    const done = new Map<R, Result | undefined>()
     const take = (reader: R, result: Result | undefined) => {
       stale.delete(reader)
       done.set(reader, result)
       if (result !== undefined) runs.join(reader, result.run)
     }
     runs.observe()
+    const [first] = hasTurn ? this.missingOf(stale, take, true) : []
+    const reading = first && queries().now(first)
+    if (first !== undefined && reading !== undefined) {
+      take(first, runs.add(first, reading))
+      this.metrics.reruns(1)
+    }
+    const endMs = nowMs() + limitMs
     for (let length = 0, isOver = false;; isOver = nowMs() >= endMs || length >= knobs.maxUnsentAnswersLength) {
-      const missing = this.missingOf(stale, take)
+      const missing = this.missingOf(stale, take, false)
       if (isOver || missing.length === 0) return done
       const readings = queries().some(missing, endMs - nowMs())
       this.metrics.reruns(readings.length)
@@ -120,11 +143,10 @@ export class LiveQueries {
 
   /** Gives a connection a turn, if it is ready. */
   wake(client: Client): void {
-    if (!client.isReady) return
-    this.ready.add(client)
-    if (this.isScheduled) return
-    this.isScheduled = true
-    this.with.soon(() => this.work())
+    if (!client.isReady || this.waiting.has(client)) return
+    this.waiting.add(client)
+    this.ready.push({ client, runnable: client.next?.runnable ?? bookkeeping })
+    this.schedule()
   }
 
   /** Call it after each slot. */
@@ -135,7 +157,7 @@ export class LiveQueries {
   /** Call it every few seconds. */
   tick(): void {
     this.runs.observe()
-    this.runs.probe((query) => this.with.queries().now(query).exit)
+    for (const reader of this.runs.toProbe().toArray()) this.probe(reader)
     this.runs.endTimed()
   }
 
@@ -146,15 +168,21 @@ export class LiveQueries {
 
   stop(why: string): void {
     this.dismiss(why)
-    this.cancelRest()
+    this.ready.clear()
+    this.waiting.clear()
   }
 
   /** Takes the readers that need no run, up to those that do. Returns the latter, one for each that are likely to be equal. */
-  private missingOf<R extends Reader>(stale: Set<R>, take: (reader: R, result?: Result) => void): ReadonlyArray<R> {
+  private missingOf<R extends Reader>(
+    stale: Set<R>,
+    take: (reader: R, result?: Result) => void,
+    takesSlow: boolean,
+  ): ReadonlyArray<R> {
     const missing = new Map<string, R>()
     for (const reader of stale) {
       const result = reader.run === undefined ? this.runs.find(reader) : undefined
       if (reader.run !== undefined || result !== undefined) take(reader, result)
+      else if (!takesSlow && this.with.queries().isSlow(reader)) break
       else if (
         !missing.has(reader.likelyKey) && missing.set(reader.likelyKey, reader).size === knobs.maxQueriesTogether
       ) break
@@ -162,18 +190,42 @@ export class LiveQueries {
     return [...missing.values()]
   }
 
-  private work(): void {
-    const { after, nowMs } = this.with
-    const startMs = nowMs()
-    this.creditMs = Math.min(burstMs, this.creditMs + share * (startMs - this.countedMs))
-    for (const client of this.ready) {
-      if (this.creditMs < 0 || nowMs() - startMs >= sliceMs) break
-      this.ready.delete(client)
-      if (client.isReady) client.step()
-    }
-    this.countedMs = startMs
-    this.creditMs -= nowMs() - startMs
-    this.isScheduled = this.ready.size > 0
-    if (this.isScheduled) this.cancelRest = after(Math.max(1, -this.creditMs / share), () => this.work())
+  private isSlow(reader: Reader): boolean {
+    return reader.run === undefined && this.with.queries().isSlow(reader) && this.runs.find(reader) === undefined
+  }
+
+  private probe({ query, run, runnable }: Reader): void {
+    const { queries, turns } = this.with
+    const nowMs = turns.nowMs()
+    const costMs = turns.costs.of(runnable)
+    const lastMs = this.probedMs.get(runnable.procedure) ?? nowMs - sliceMs / shareOfProbes
+    const isDue = nowMs - lastMs >= costMs / shareOfProbes
+    this.probedMs.set(runnable.procedure, isDue ? nowMs : lastMs)
+    if (isDue && run !== undefined) queries().soon(query, undefined, ({ exit }) => this.runs.probed(run, exit))
+  }
+
+  private schedule(): void {
+    if (this.isScheduled) return
+    this.isScheduled = true
+    this.with.soon(this.work)
+  }
+
+  private readonly work = (): void => {
+    const { ready, with: { after, turns } } = this
+    if (!turns.mayRun("reruns", this.work)) return
+    this.runs.observe()
+    turns.slice("reruns", () => {
+      const untilMs = turns.nowMs() + sliceMs
+      const slow = ready.takeSlow()
+      if (slow !== undefined) return this.step(slow.client, true)
+      for (let next; turns.nowMs() < untilMs && (next = ready.takeNext());) this.step(next.client, false)
+    })
+    this.isScheduled = ready.isReady
+    if (this.isScheduled) after(restMs / 2, this.work)
+  }
+
+  private step(client: Client, hasTurn: boolean): void {
+    this.waiting.delete(client)
+    if (client.isReady) client.step(hasTurn)
   }
 }

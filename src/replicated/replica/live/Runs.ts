@@ -8,11 +8,12 @@ import { Sha256 } from "../../../internal/hashes.ts"
 import { knobs } from "../../../internal/knobs.ts"
 import type { Procedure } from "../../machine/Procedure.ts"
 import type * as Provided from "../../machine/Provided.ts"
+import type { Runnable } from "../../machine/Runnable.ts"
 import type { Call } from "../../machine/Service.ts"
 import type { StateMachine } from "../../machine/StateMachine.ts"
 import { jsonOfExit } from "../../wire/frames.ts"
 import type { Exit } from "../../wire/messages.ts"
-import type { Query, Reading } from "../Queries.ts"
+import { type Query, type Reading, runnableOf } from "../Queries.ts"
 import { Recent } from "../Recent.ts"
 import { ReadIndex } from "./ReadIndex.ts"
 
@@ -36,6 +37,7 @@ export class Reader {
   /** Told when its run ends. */
   onStale: () => void = () => {}
   query: Query
+  readonly runnable: Runnable
   /** Equal for equal queries: of any caller, and of the same one. */
   readonly key: string
   readonly ownKey: string
@@ -43,6 +45,7 @@ export class Reader {
   constructor(query: Query, values: Provided.Values | undefined) {
     const { isLocal, payload, procedure, service } = query.request
     this.query = query
+    this.runnable = runnableOf(query)
     this.key = JSON.stringify([service, procedure, payload, isLocal])
     this.ownKey = values === undefined ? this.key : this.key + JSON.stringify(values)
   }
@@ -154,20 +157,27 @@ export class Runs {
   }
 
   /**
-   * No read set shows `Date.now` or a variable of a module. So this runs one query of each procedure again. If its answer
-   * differs, all queries of that procedure count as depending on the time.
+   * No read set shows `Date.now` or a variable of a module. So this chooses one query of each procedure to run again, each
+   * in its turn. Pass the answer to `probed`.
    */
-  probe(run: (query: Query) => Exit): void {
-    for (const [procedure, runs] of this.byProcedure) {
+  *toProbe(): Generator<Reader> {
+    for (const runs of this.byProcedure.values()) {
       const [oldest] = runs
       const [reader] = oldest === undefined ? [] : oldest.readers
       if (oldest === undefined || reader === undefined) continue
       runs.delete(oldest)
       runs.add(oldest)
-      if (this.timed.has(oldest) || digestOf(JSON.stringify(run(reader.query))) === oldest.digest) continue
-      this.unpredictable.add(procedure)
-      for (const one of runs) this.timed.add(one)
+      if (!this.timed.has(oldest)) yield reader
     }
+  }
+
+  /** If a run still holds and has another answer now, all queries of its procedure count as depending on the time. */
+  probed(run: Run, exit: Exit): void {
+    this.observe()
+    const runs = this.byProcedure.get(run.procedure)
+    if (runs?.has(run) !== true || digestOf(JSON.stringify(exit)) === run.digest) return
+    this.unpredictable.add(run.procedure)
+    for (const one of runs) this.timed.add(one)
   }
 
   private end(run: Run): void {

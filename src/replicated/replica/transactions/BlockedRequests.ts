@@ -55,6 +55,7 @@ export class BlockedRequests {
       read.query,
       awaited,
       (reading) => reading.locks ? this.park(read, reading.locks) : read.onAnswer(reading),
+      read.onParked,
     )
   }
 

@@ -17,9 +17,11 @@ export interface Proposal {
   /** Invariant: `evaluation.answers.length === requests.length`. */
   readonly evaluation: Evaluation
   readonly requests: ReadonlyArray<Request>
-  /** Whether it needed a hold, or has several parts. Then it is proposed again if in doubt, and nothing may follow it yet. */
+  /** Whether it asks for a hold, needed one, or has several parts. Then nothing may follow it yet. */
   readonly isAlone: boolean
   readonly hasUpkeep: boolean
+  /** Whether its due rows have used up their slice. */
+  readonly isFullOfRows: boolean
 }
 
 /** Invariant: each proposal was evaluated on top of the one before it, and the first on top of the installed state. */

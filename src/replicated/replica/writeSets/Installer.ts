@@ -8,7 +8,7 @@ import { messageOf } from "../../../internal/messageOf.ts"
 import * as JsonLength from "../../../model/JsonLength.ts"
 import type { Slot } from "../../../model/Slot.ts"
 import { ForeignCommand } from "../../../protocols/ReplicatedLog.ts"
-import { type LoggedPart, toWriteSet } from "../../machine/Chain.ts"
+import { type LoggedPart, type Notice, noticeIn, toWriteSet } from "../../machine/Chain.ts"
 import { costOfRow } from "../../machine/snapshot/Work.ts"
 import type { WriteSet } from "../../machine/WriteSet.ts"
 import type { Compactor } from "../Compactor.ts"
@@ -23,6 +23,7 @@ export interface InstallerParts extends Pick<Core, "machine" | "budget" | "soon"
   readonly leader: Leader
   readonly compactor: Compactor
   readonly rows: RowKeeper | undefined
+  readonly onNotice: (notice: Notice) => void
 }
 
 const writeSetAt = (last: LoggedPart, joined: string, slot: Slot, index: number): WriteSet => {
@@ -50,7 +51,9 @@ export class Installer {
     compactor.applied(length)
     budget.applied(bytesIn(part.texts), 0)
     if (link._tag !== "Complete") {
-      leader.passed(part, link)
+      const notice = noticeIn(part)
+      if (notice === undefined) leader.passed(part, link)
+      else this.with.onNotice(notice)
       return 0
     }
     const own = leader.held.evaluationOf(part.id)

@@ -10,30 +10,29 @@
 import { Cause, Effect, Option, Schedule, type Schema } from "effect"
 import { knobs } from "../../../internal/knobs.ts"
 import type { ProposeError } from "../../../protocols/ReplicatedLog.ts"
+import type { Entry } from "../../machine/Batch.ts"
 import { idOf, type Link, maxHeaderLength, type Part, toCommands } from "../../machine/Chain.ts"
 import { withWriteSets } from "../../machine/ClusterVersion.ts"
-import type { IsCommon, Suspect } from "../../machine/deploy/Upkeep.ts"
+import type { IsCommon, Suspect, Upkeep } from "../../machine/deploy/Upkeep.ts"
 import type { Evaluation } from "../../machine/Evaluator.ts"
 import type { LeaderEvaluator } from "../../machine/LeaderEvaluator.ts"
 import type { WriteSet } from "../../machine/WriteSet.ts"
 import type { Core } from "../core.ts"
-import {
-  type Draft,
-  outcomeOf,
-  type Request,
-  type RequestQueue,
-  type Unanswered,
-  unavailable,
-  unknown,
-} from "../RequestQueue.ts"
-import { HeldAnswers } from "./HeldAnswers.ts"
+import { outcomeOf, type RequestQueue, type Unanswered, unavailable, unknown } from "../RequestQueue.ts"
+import { nameOfRun } from "../turns/Overruns.ts"
+import { restMs, sliceMs } from "../turns/Turns.ts"
+import { Agendas } from "./Agendas.ts"
+import { HeldAnswers, type Proposal } from "./HeldAnswers.ts"
+import { type Plan, Slice } from "./Slice.ts"
 import { TimeLimits } from "./TimeLimits.ts"
 
 interface Dependencies
-  extends Pick<Core, "origin" | "log" | "submit" | "machine" | "backlogs" | "timers" | "nowMs" | "fork" | "budget"> {
+  extends Pick<Core, "origin" | "log" | "submit" | "machine" | "backlogs" | "timers" | "turns" | "fork" | "budget"> {
   readonly queue: RequestQueue
   /** All slots below are installed. */
   readonly installedEnd: () => number
+  /** Whether it has applied what was on its disk. */
+  readonly hasReplayed: () => boolean
   readonly isCommon: IsCommon
   readonly isDeploying: () => boolean
 }
@@ -44,25 +43,26 @@ const marginMs = 3000
 /** The pause before a command is proposed again, or the log is tried after it has refused one. */
 const pauseMs = 100
 
-/** The rest after a slice of upkeep, or of due rows. Without one, a node would hardly look at its sockets. */
-const restMs = 2
-
-/** A batch, and whether a slice of upkeep has changed the evaluator before it. */
-interface Taken extends Draft {
-  readonly hasUpkeep: boolean
+/** An evaluator, and the due rows that wait for it. */
+interface Working {
+  readonly evaluator: LeaderEvaluator
+  readonly agendas: Agendas
 }
 
 /** The part of a replica that works while it leads. */
 export class Leader {
-  /** Invariant: it has evaluated exactly the installed batches, and those in `held`. */
-  evaluator: LeaderEvaluator | undefined
+  /** Invariant: its evaluator has evaluated exactly the installed batches, and those in `held`. */
+  private working: Working | undefined
+  /** That of a stopped evaluator, unless a slice of it was lost. Without it, each stop would begin all backfills anew. */
+  private earlierUpkeep: Upkeep | undefined
   readonly held: HeldAnswers
   private readonly limits: TimeLimits
   /** The indexes in which an inspection has found other keys than this program gives. */
   private readonly suspects: Array<Suspect> = []
   /** Ends the wait for the holder of another hold, or for a log that has refused a command. */
   private endPause: (() => void) | undefined
-  private restsFromUpkeep = false
+  /** Whether the latest batch has run no due row. If any are due, they wait for a turn. */
+  private hasRunNoRows = false
   private isThrottled = false
   private partLength = knobs.writeSetPartLength
   private readonly with: Dependencies
@@ -73,6 +73,10 @@ export class Leader {
     this.limits = new TimeLimits(dependencies)
   }
 
+  get evaluator(): LeaderEvaluator | undefined {
+    return this.working?.evaluator
+  }
+
   /** Whether other leaders wait for this node's next batch. */
   get holdsLog(): boolean {
     return this.limits.holdsLog
@@ -80,7 +84,13 @@ export class Leader {
 
   /** Whether it has something to do besides its requests. */
   get hasWork(): boolean {
-    return this.limits.hold !== undefined || this.evaluator?.upkeep.isDone !== true
+    return this.limits.hold !== undefined || this.evaluator?.upkeep.isDone !== true ||
+      this.working?.agendas.areBehind === true
+  }
+
+  /** Whether an entry must wait for the due rows of its service. */
+  awaitsRows(entry: Entry): boolean {
+    return this.working?.agendas.holdUp(entry) === true
   }
 
   // Into the log.
@@ -88,61 +98,107 @@ export class Leader {
   /** Proposes the next batch, if there is one and nothing is in its way. */
   propose(): void {
     if (this.mustWait) return
-    if (this.evaluator === undefined) {
+    if (this.working === undefined) {
       this.with.fork(Effect.map(this.with.log.status, ({ decided }) => this.begin(decided)))
-    } else this.proposeNext(this.evaluator)
+    } else this.proposeNext(this.working)
   }
 
-  private proposeNext(evaluator: LeaderEvaluator): void {
-    const taken = this.take(evaluator)
-    if (taken === undefined) return
-    const evaluation = this.evaluate(evaluator, taken)
+  /** Asks for a batch because something is due. Rows that wait for their turn stay due, and must not fill the log with ticks. */
+  tick(): void {
+    const { machine, queue, timers } = this.with
+    if (this.hasRunNoRows && machine.isOverdue) timers.after(sliceMs, () => queue.tick())
+    else queue.tick()
+  }
+
+  private proposeNext(working: Working): void {
+    const { agendas, evaluator } = working
+    const holdMs = this.limits.holdFor((this.with.queue.slow ?? agendas.slow)?.runnable)
+    if (holdMs !== undefined) return this.askForHold(evaluator, holdMs)
+    const plan = this.plan(agendas)
+    const hasUpkeep = plan._tag === "Quick" && this.doUpkeep(evaluator)
+    const slice = this.working === working ? this.sliceFor(working, plan, hasUpkeep) : undefined
+    if (slice === undefined) return
+    const evaluation = this.evaluate(working, slice, hasUpkeep)
     if (evaluation === undefined) return
-    this.submit(evaluation, taken.requests.slice(0, evaluation.answers.length), taken.hasUpkeep)
+    const requests = slice.draft.requests.slice(0, evaluation.answers.length)
+    this.submit({ evaluation, requests, hasUpkeep, isFullOfRows: slice.isFullOfRows })
   }
 
-  /** Does a slice of upkeep if one is due, and takes the requests that wait. Returns `undefined` if there is nothing to propose. */
-  private take(evaluator: LeaderEvaluator): Taken | undefined {
-    const { holdsLog, with: { isCommon, queue } } = this
-    for (let suspect; (suspect = this.suspects.pop()) !== undefined;) evaluator.upkeep.invalidateIndexes(suspect)
-    // One slice at a time leaves room for calls.
-    const isDue = !evaluator.upkeep.isDone && (holdsLog || !this.restsFromUpkeep) && !this.held.hasUpkeep
-    const task = isDue ? evaluator.upkeep.next(isCommon) : undefined
-    if (task !== undefined && !this.limits.runUpkeep(evaluator, task)) return void this.startOver()
-    if (queue.isEmpty && !holdsLog && task === undefined && !evaluator.hasNews) return undefined
-    const { batch, requests } = queue.take(withWriteSets, evaluator)
-    return { batch, requests, hasUpkeep: task !== undefined }
+  /** A slow call or row that has the turn runs by itself. */
+  private plan(agendas: Agendas): Plan {
+    const { queue, turns } = this.with
+    if (queue.slow !== undefined) return { _tag: "SlowCall", runnable: queue.slow.runnable }
+    const service = agendas.slow?.service
+    const chosen = service && agendas.of(service).takeSlow()
+    if (service && chosen) return { _tag: "SlowRow", service, row: chosen.row, runnable: chosen.runnable }
+    if (service !== undefined) queue.wake()
+    return { _tag: "Quick", hasRows: turns.mayRun("due", this.wake) }
+  }
+
+  /** Does a slice of upkeep if one is due, and returns whether it has. If that needs a hold, it drops the evaluator. */
+  private doUpkeep(evaluator: LeaderEvaluator): boolean {
+    const { held, holdsLog, with: { isCommon, turns } } = this
+    const { upkeep } = evaluator
+    for (let suspect; (suspect = this.suspects.pop()) !== undefined;) upkeep.invalidateIndexes(suspect)
+    if (upkeep.isDone || held.hasUpkeep || !(holdsLog || turns.mayRun("upkeep", this.wake))) return false
+    const task = upkeep.next(isCommon)
+    if (task === undefined) return false
+    if (!turns.slice("upkeep", () => this.limits.runUpkeep(evaluator, task))) this.startOver()
+    return true
+  }
+
+  /** Takes the requests that may run. Returns `undefined` if there is nothing to propose. */
+  private sliceFor({ agendas, evaluator }: Working, plan: Plan, hasUpkeep: boolean): Slice | undefined {
+    const { held, holdsLog, with: { machine, queue, turns } } = this
+    // One slice of a backlog is under way at a time, unless calls take others along.
+    const hasRows = plan._tag !== "Quick" || (plan.hasRows && held.size === 0 && agendas.areBehind)
+    const hasOtherWork = hasRows || hasUpkeep || holdsLog || queue.wantsTick || evaluator.hasNews
+    const takesCalls = plan._tag === "SlowCall" ||
+      (plan._tag === "Quick" && !queue.isEmpty && turns.mayRun("calls", this.wake))
+    if (!hasOtherWork && !takesCalls) return undefined
+    const draft = queue.take(withWriteSets, evaluator, takesCalls ? undefined : 0)
+    if (hasOtherWork || draft.requests.length > 0) {
+      return new Slice({ turns, agendas, prefetcher: machine.tables?.prefetcher }, plan, draft)
+    }
+    // All calls that it has looked at are slow.
+    if (!queue.isEmpty) this.pause(restMs)
+    return undefined
   }
 
   /** Runs the handlers. The requests that get no answer go back into the queue, unless the batch is refused. */
-  private evaluate(evaluator: LeaderEvaluator, { batch, requests }: Draft): Evaluation | undefined {
-    const { backlogs, fork, queue } = this.with
-    evaluator.setFull(this.with.budget.full !== undefined)
-    const result = this.limits.evaluate(evaluator, batch)
+  private evaluate({ agendas, evaluator }: Working, slice: Slice, hasUpkeep: boolean): Evaluation | undefined {
+    const { backlogs, budget, fork, machine, queue } = this.with
+    const { requests } = slice.draft
+    evaluator.setFull(budget.full !== undefined)
+    const result = this.limits.evaluate(evaluator, slice)
+    machine.tables?.prefetcher.learn()
     if ("refusal" in result) {
-      this.startOver()
+      this.startOver(hasUpkeep ? undefined : evaluator.upkeep)
       if (result.refusal === undefined) return void queue.retry(requests)
       fork(Effect.logError(result.refusal))
       return void queue.fail(requests, unavailable(result.refusal))
     }
-    backlogs.observe(evaluator)
+    backlogs.observe(evaluator, (service) => agendas.isBehind(service))
+    this.hasRunNoRows = result.writeSet.dueRows === 0
     if (result.answers.length < requests.length) queue.retry(requests.slice(result.answers.length))
     else if (!queue.isEmpty) queue.wake()
-    if (evaluator.isSweeping) this.pause(restMs)
-    return result
+    queue.unblock()
+    const longRun = this.limits.takeLongRun()
+    return longRun === undefined ? result : { ...result, writeSet: { ...result.writeSet, longRun } }
   }
 
   /** Decided is not enough: the chain may still skip the write set. So only failures matter here, and the answers wait for `installed`. */
-  private submit(evaluation: Evaluation, requests: ReadonlyArray<Request>, hasUpkeep: boolean): void {
+  private submit(proposal: Omit<Proposal, "id" | "isAlone">): void {
     const { held, holdsLog, with: { fork, machine, submit } } = this
-    const { writeSet } = evaluation
+    const { evaluation, evaluation: { writeSet, writeSet: { holdMs } }, hasUpkeep, isFullOfRows, requests } = proposal
     // A handler may have caught the error of a row that could not be read.
     if (machine.tables?.store.failure !== undefined) throw machine.tables.store.failure
-    if (writeSet.holdMs === undefined) this.limits.hold = undefined
+    this.limits.hold = holdMs === undefined ? undefined : { limitMs: holdMs - marginMs, isGranted: false }
     const id = idOf(writeSet.head)
     const commands = toCommands(writeSet, held.lastId, this.partLength)
     const only = commands.length === 1 && !holdsLog ? commands[0] : undefined
-    held.add({ id, evaluation, requests, isAlone: only === undefined, hasUpkeep })
+    const isAlone = only === undefined || holdMs !== undefined
+    held.add({ id, evaluation, requests, isAlone, hasUpkeep, isFullOfRows })
     const onFailure = (cause: Cause.Cause<ProposeError>) => this.failed(id, cause, only === undefined)
     if (only !== undefined) submit(only, onFailure)
     else fork(Effect.matchCause(this.proposeUntilDecided(id, commands), { onSuccess: () => {}, onFailure }))
@@ -151,17 +207,25 @@ export class Leader {
   // Out of the log.
 
   /** Notes a write set that is decided and installed. `own` is its evaluation, if it is the oldest one in `held`. */
-  installed({ head, holdMs }: WriteSet, own: Evaluation | undefined): void {
+  installed({ entries, head, holdMs, longRun }: WriteSet, own: Evaluation | undefined): void {
+    const { held, limits, with: { hasReplayed, origin, turns } } = this
+    if (entries > 0 || own === undefined) turns.used("calls", 0)
     if (own === undefined) {
       this.overtaken()
-      if (holdMs !== undefined && head.origin !== this.with.origin) this.pause(holdMs)
+      if (head.origin === origin) return
+      if (holdMs !== undefined) this.pause(holdMs)
+      if (longRun !== undefined && hasReplayed()) turns.hear(longRun)
       return
     }
     this.resume()
-    if (holdMs !== undefined) this.limits.hold = { limitMs: holdMs - marginMs, isGranted: true }
-    if (this.held.oldest?.hasUpkeep === true) this.restFromUpkeep()
-    if (this.evaluator?.isSweeping === true) this.pause(restMs)
-    this.held.release()
+    if (held.oldest?.hasUpkeep === true) turns.rest("upkeep")
+    // A single node decides without a look at its sockets.
+    if (held.oldest?.isFullOfRows === true) turns.rest("due")
+    held.release()
+    if (holdMs === undefined) return
+    limits.hold = { limitMs: holdMs - marginMs, isGranted: true }
+    // The answers that have just been released must leave first.
+    this.pause(restMs)
   }
 
   /** Notes that another batch has counted. The write sets under way have lost their predecessor, so their calls run again. */
@@ -179,7 +243,8 @@ export class Leader {
 
   /** Drops the evaluator, because this node does not lead. */
   stepDown(): void {
-    this.evaluator = this.limits.hold = undefined
+    this.dropEvaluator()
+    this.limits.hold = undefined
   }
 
   /** Ends all requests under way as unknown. */
@@ -201,7 +266,7 @@ export class Leader {
 
   /** Goes on from the installed state, whose tables have moved. */
   renew(): void {
-    this.evaluator = undefined
+    this.dropEvaluator()
     this.held.forgetStates()
   }
 
@@ -213,26 +278,34 @@ export class Leader {
 
   /** An evaluator starts from the installed state. So nothing may be under way, and all that is decided should be installed. */
   private begin(decided: number): void {
-    const { held, limits: { hold, quarantine }, with: { installedEnd, isDeploying, machine } } = this
+    const { earlierUpkeep, held, with: { installedEnd, isDeploying, machine, turns } } = this
     if (held.size > 0 || (installedEnd() < decided && !this.holdsLog) || !machine.takesWriteSets) return
-    if (hold?.isGranted === false) return this.askForHold(hold.limitMs)
-    this.proposeNext(this.evaluator = machine.fork({ isDeploying, overrunOf: (run) => quarantine.defectOf(run) }))
+    this.dropEvaluator()
+    const evaluator = machine.fork({ isDeploying, overrunOf: (run) => turns.overruns.defectOf(run, nameOfRun) })
+    if (earlierUpkeep !== undefined) evaluator.upkeep.continueFrom(earlierUpkeep)
+    this.proposeNext(this.working = { evaluator, agendas: new Agendas(evaluator, turns, this.wake) })
   }
 
   /** Goes on with a new evaluator, once nothing is under way. */
-  startOver(): void {
-    this.evaluator = undefined
-    this.with.queue.wake()
+  startOver(upkeep?: Upkeep): void {
+    this.dropEvaluator()
+    this.earlierUpkeep = upkeep
+    this.wake()
   }
 
-  /** Proposes an empty write set that asks for a hold. It keeps the service's time, since it runs no work that is due. */
-  private askForHold(limitMs: number): void {
-    const { machine, machine: { dateMs, nowMs, ordinal }, queue } = this.with
-    const { entries: _, ...drafted } = queue.take(withWriteSets, machine, 0).batch
-    const head = { ...drafted, nowMs, dateOffsetMs: (dateMs ?? nowMs) - nowMs }
-    const nothing = { entries: 0, dueRows: 0, clients: [], transactions: [], services: [], published: [] }
-    const writeSet = { head, ordinal, ...nothing, holdMs: limitMs + marginMs }
-    this.submit({ writeSet, answers: [], late: [], states: [] }, [], false)
+  private dropEvaluator(): void {
+    this.working?.agendas.close()
+    this.working = this.earlierUpkeep = undefined
+    this.hasRunNoRows = false
+    this.with.queue.unblock()
+  }
+
+  /** Proposes an empty write set that asks for a hold. */
+  private askForHold(evaluator: LeaderEvaluator, limitMs: number): void {
+    const { entries: _, ...head } = this.with.queue.take(withWriteSets, evaluator, 0).batch
+    const passed = evaluator.pass(head)
+    const evaluation = { ...passed, writeSet: { ...passed.writeSet, holdMs: limitMs + marginMs } }
+    this.submit({ evaluation, requests: [], hasUpkeep: false, isFullOfRows: false })
   }
 
   /** Proposes one part after the other, each until it is decided. An exact copy does no harm. */
@@ -280,7 +353,10 @@ export class Leader {
 
   private pause(ms: number): void {
     this.resume()
-    this.endPause = this.wakeAfter(ms, () => this.endPause = undefined)
+    this.endPause = this.with.timers.after(ms, () => {
+      this.endPause = undefined
+      this.wake()
+    })
   }
 
   private resume(): void {
@@ -288,15 +364,5 @@ export class Leader {
     this.endPause = undefined
   }
 
-  private restFromUpkeep(): void {
-    this.restsFromUpkeep = true
-    this.wakeAfter(restMs, () => this.restsFromUpkeep = false)
-  }
-
-  private wakeAfter(ms: number, prepare: () => void): () => void {
-    return this.with.timers.after(ms, () => {
-      prepare()
-      this.with.queue.wake()
-    })
-  }
+  private readonly wake = (): void => this.with.queue.wake()
 }

@@ -1,29 +1,34 @@
 /**
- * Runs a leader's batches and its upkeep under time limits.
+ * Runs a leader's batches and its upkeep under time limits. Each limit belongs to one run.
  *
  * A node sends no heartbeats while a handler runs. So a long handler would cost it the leadership, and then its successor too.
- * Therefore a batch first gets only a short time. If that is not enough, the leader puts a *hold* into the log, which asks all
- * other leaders to wait for its next batch. Then it evaluates with the handler's full time limit, and proposes the result
- * whether or not it still leads. Safety does not depend on holds, only on the chain.
+ * Therefore a batch gets only a brief time. A run that needs more is stopped, and waits for a turn of its own, while the others
+ * of its batch run again without it. In that turn, the leader puts a *hold* into the log, which asks all other leaders to wait
+ * for its next batch. Then it gives the run its full time limit, and proposes the result whether or not it still leads.
+ * Safety does not depend on holds, only on the chain.
  *
  * @module
  */
 import { Option } from "effect"
-import type { Batch } from "../../machine/Batch.ts"
 import type { Task } from "../../machine/deploy/Upkeep.ts"
 import type { Evaluation, Run } from "../../machine/Evaluator.ts"
 import type { LeaderEvaluator } from "../../machine/LeaderEvaluator.ts"
+import type { Overrun, Runnable } from "../../machine/Runnable.ts"
+import type { LongRun } from "../../machine/WriteSet.ts"
 import type { Core } from "../core.ts"
-import { overrun, Quarantine } from "../Overruns.ts"
+import { briefMs, culpritOf, defectAfter, lateMs, nameOfRun, overrun, reportOf } from "../turns/Overruns.ts"
+import { sliceMs } from "../turns/Turns.ts"
+import type { Plan, Slice, Timed } from "./Slice.ts"
 
-/** A batch takes no further entries or due rows once it has run for this long. */
-const enoughMs = 25
-
-/** A batch that runs longer needs a hold. It is half an election timeout. */
-const briefMs = 250
+/** A run that is expected to take this long gets a hold at once. */
+const longMs = 0.8 * briefMs
 
 /** The time that a hold grants to work which has no limit of its own. */
 const unlimitedHoldMs = 30_000
+
+/** The due rows before a run share its timer. So it gets a little more time, and counts as overrun after nearly all. */
+const nearly = 0.9
+const slackMs = sliceMs
 
 /** A batch has no result, and its evaluator must not be used again. */
 export interface Spoiled {
@@ -33,20 +38,43 @@ export interface Spoiled {
 
 const tryAgain: Spoiled = { refusal: undefined }
 
+/** The time that the next batch needs. The leader asks the log for it, and has it once that request is installed. */
+export interface Hold {
+  readonly limitMs: number
+  readonly isGranted: boolean
+}
+
 export class TimeLimits {
-  /** The time that the next batch needs, and whether the log has granted it. */
-  hold: { readonly limitMs: number; readonly isGranted: boolean } | undefined
-  readonly quarantine: Quarantine
-  private readonly with: Pick<Core, "machine" | "nowMs" | "timers">
+  hold: Hold | undefined
+  /** For the next write set. */
+  private longRun: LongRun | undefined
+  /** The name of the latest run that has got one more try. */
+  private excused: string | undefined
+  private readonly with: Pick<Core, "timers" | "turns">
 
   constructor(dependencies: TimeLimits["with"]) {
     this.with = dependencies
-    this.quarantine = new Quarantine(dependencies.nowMs)
   }
 
   /** Whether other leaders wait for this node's next batch. */
   get holdsLog(): boolean {
     return this.hold?.isGranted === true
+  }
+
+  /** The time for which the leader must ask before its next batch, in which this slow run has its turn. */
+  holdFor(slow: Runnable | undefined): number | undefined {
+    const { hold, with: { turns } } = this
+    if (hold?.isGranted === false) return hold.limitMs
+    if (slow === undefined || turns.costs.of(slow) < longMs) return undefined
+    const limitMs = this.allowedMs(slow) + slackMs
+    return limitMs > Math.max(briefMs + slackMs, hold?.limitMs ?? 0) ? limitMs : undefined
+  }
+
+  /** The long run that other nodes have not heard of yet. */
+  takeLongRun(): LongRun | undefined {
+    const { longRun } = this
+    this.longRun = undefined
+    return longRun
   }
 
   /** Runs a slice of upkeep. Returns false if that needs a hold, and has spoiled the evaluator. */
@@ -62,49 +90,92 @@ export class TimeLimits {
   }
 
   /** Evaluates the entries of a batch, or the first ones of them. */
-  evaluate(evaluator: LeaderEvaluator, batch: Batch): Evaluation | Spoiled {
-    const evaluation = this.run(evaluator, batch)
-    if (evaluation === undefined) return this.timedOut(evaluator)
-    const { spoiled } = evaluator
-    return spoiled === undefined ? evaluation : this.blame(spoiled.runs, spoiled.defect)
+  evaluate(evaluator: LeaderEvaluator, slice: Slice): Evaluation | Spoiled {
+    const { draft: { batch }, plan } = slice
+    const within = evaluator.isTimed(batch) || slice.hasChosenRows ? this.with.timers.within : undefined
+    const run = () => evaluator.evaluate(batch, slice)
+    const limitMs = this.limitOf(plan)
+    const evaluation = within === undefined ? run() : Option.getOrUndefined(within(limitMs, run))
+    if (evaluation === undefined) {
+      evaluator.discard()
+      return this.stopped(slice, limitMs)
+    }
+    slice.end()
+    if (evaluator.spoiled !== undefined) return this.blame(evaluator.spoiled.runs, evaluator.spoiled.defect)
+    const last = slice.runs.at(-1)
+    if (last !== undefined && last.ms >= longMs) this.longRun = reportOf(last.runnable, last.ms)
+    // A limit below that of the batch can be enforced only in a turn of its own.
+    const hasExceeded = within !== undefined && last?.canWait && !this.isPlanned(last, plan) &&
+      last.ms > last.runnable.limitMs
+    return hasExceeded && this.with.turns.isSlow(last.runnable) ? tryAgain : evaluation
   }
 
-  /** Returns `undefined` if the time was up. */
-  private run(evaluator: LeaderEvaluator, batch: Batch): Evaluation | undefined {
-    const { machine: { tables }, nowMs, timers: { within } } = this.with
-    const isTimed = within !== undefined && evaluator.isTimed(batch)
-    // With a store, even the shortest handler may wait for the disk.
-    if (!isTimed && tables === undefined) return evaluator.evaluate(batch)
-    const untilMs = within === undefined ? Infinity : nowMs() + enoughMs
-    const takes = (index: number) => {
-      if (index > 0 && nowMs() > untilMs) return false
-      tables?.prefetcher.before(batch.entries, index)
-      return true
-    }
-    const isOver = isTimed && !this.holdsLog ? () => nowMs() > untilMs : undefined
-    const run = () => evaluator.evaluate(batch, takes, isOver)
-    const evaluation = isTimed ? Option.getOrUndefined(within(this.hold?.limitMs ?? briefMs, run)) : run()
-    tables?.prefetcher.learn()
-    return evaluation
+  private allowedMs(runnable: Runnable): number {
+    const allowedMs = this.with.turns.overruns.allowedMs(runnable)
+    return allowedMs === Infinity ? unlimitedHoldMs : Math.ceil(allowedMs)
   }
 
-  /** Asks for a hold with the full time limit of the handler that was running. If that has had its time already, its call dies. */
-  private timedOut(evaluator: LeaderEvaluator): Spoiled {
-    const { running } = evaluator
-    evaluator.discard()
-    const limitMs = running === undefined || running.limitMs === Infinity ? unlimitedHoldMs : running.limitMs
-    if (this.hold !== undefined && this.hold.limitMs >= limitMs) {
-      return this.blame(running === undefined ? [] : [running], overrun(limitMs))
+  private limitOf(plan: Plan): number {
+    const mostMs = this.hold?.limitMs ?? briefMs + slackMs
+    if (plan._tag === "Quick" || this.hold !== undefined) return mostMs
+    return Math.min(this.allowedMs(plan.runnable) + slackMs, mostMs)
+  }
+
+  private isPlanned({ runnable }: Timed, plan: Plan): boolean {
+    return plan._tag !== "Quick" && plan.runnable === runnable
+  }
+
+  /** Finds more time for the run that was under way. If it has had its time already, it dies at its next try. */
+  private stopped({ elapsedMs, plan, runs }: Slice, limitMs: number): Spoiled {
+    const last = runs.at(-1)
+    if (last === undefined) {
+      return limitMs < unlimitedHoldMs ? this.need(unlimitedHoldMs) : this.blame([], overrun(unlimitedHoldMs))
     }
-    this.hold = { limitMs: Math.max(Math.ceil(limitMs), briefMs), isGranted: false }
+    const { afterMs, canWait, runnable } = last
+    const ms = limitMs - afterMs
+    const allowedMs = this.allowedMs(runnable)
+    const isAlone = this.holdsLog || this.isPlanned(last, plan)
+    this.with.turns.ran(runnable, ms, false)
+    // A first stop may be the fault of a busy machine.
+    const isAtFault = ms >= nearly * allowedMs && (isAlone || allowedMs < runnable.limitMs)
+    if (isAtFault && !this.excuses(last.run, elapsedMs - limitMs)) return this.overran(last, allowedMs)
+    if (canWait && !isAlone && this.with.turns.isSlow(runnable)) return tryAgain
+    if (canWait && ms >= longMs && !this.holdsLog) return tryAgain
+    return this.need(Math.ceil(2 * afterMs) + allowedMs + slackMs)
+  }
+
+  /** If a stop has come very late, the whole process may have been paused. So the run gets one more try. */
+  private excuses(run: Run, afterLimitMs: number): boolean {
+    if (afterLimitMs < lateMs || nameOfRun(run) === this.excused) return false
+    this.excused = nameOfRun(run)
+    return true
+  }
+
+  private need(limitMs: number): Spoiled {
+    this.hold = { limitMs, isGranted: false }
     return tryAgain
   }
 
+  private overran({ run, runnable }: Timed, allowedMs: number): Spoiled {
+    const defect = defectAfter(allowedMs, { ...runnable, limitMs: Math.min(runnable.limitMs, unlimitedHoldMs) })
+    if (defect.hadFullLimit) {
+      const culprit = culpritOf(runnable)
+      this.with.turns.overruns.add(runnable.procedure, culprit)
+      this.longRun = reportOf(runnable, allowedMs, culprit)
+    }
+    return this.blame([run], defect)
+  }
+
   /** Has these runs die at once next time. If they were dying that way already, no handler is at fault. */
-  private blame(runs: ReadonlyArray<Run>, defect: Error): Spoiled {
-    const fresh = runs.filter((run) => this.quarantine.defectOf(run) === undefined)
-    for (const run of fresh) this.quarantine.add(run, defect)
+  private blame(runs: ReadonlyArray<Run>, defect: Overrun): Spoiled {
+    const { overruns } = this.with.turns
+    const fresh = runs.filter((run) => overruns.defectOf(run, nameOfRun) === undefined)
+    for (const run of fresh) overruns.quarantine(nameOfRun(run), defect)
     if (fresh.length > 0) return tryAgain
+    const handled = runs.flatMap((run) => run.reason._tag === "Row" && overruns.defectOf(run, nameOfRun) || [])
+      .filter(({ isUnhandled }) => !isUnhandled)
+    for (const earlier of handled) earlier.isUnhandled = true
+    if (handled.length > 0) return tryAgain
     this.hold = undefined
     return { refusal: `a batch has failed outside its handlers, in deadlines.next or a Schema: ${defect.message}` }
   }

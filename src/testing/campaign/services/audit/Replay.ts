@@ -4,7 +4,6 @@
  *
  * @module
  */
-import { Predicate } from "effect"
 import type { Procedure } from "../../../../replicated/client/calls.ts"
 import type { Invariant } from "../../../../replicated/Invariant.ts"
 import type { Answer, Batch, Call } from "../../../../replicated/machine/Batch.ts"
@@ -222,9 +221,8 @@ export class Replay extends Stepwise {
   }
 
   protected override begin(run: Run, frame: Frame<ServiceInstance>): Frame<ServiceInstance> {
-    const { cause, service: { service: { name } }, where } = run
-    const isRow = !Predicate.isTagged(cause, "Call") && where.startsWith(`${name}.onDue`)
-    if (isRow && this.#program.tested.includes(name)) this.#rows.push([where, cause])
+    const { reason, service: { service: { name } }, where } = run
+    if (reason._tag === "Row" && this.#program.tested.includes(name)) this.#rows.push([where, reason.row.key])
     const { calls } = frame
     return super.begin(
       run,

@@ -1,0 +1,78 @@
+/**
+ * What a node knows about a run of a handler before it begins: whose work it is, and how long it may take.
+ *
+ * @module
+ */
+import type { Schema } from "effect"
+import type { ActorKey } from "../../model/ActorKey.ts"
+import { ofText } from "../../model/hash.ts"
+import { partAt } from "../../model/storable/Storable.ts"
+import type { Procedure } from "./Procedure.ts"
+import type { Allowance } from "./Service.ts"
+
+/** A call, a read or a due row, as the scheduler sees it. */
+export interface Runnable {
+  /** As in "Room.Post". */
+  readonly procedure: string
+  /** The actor whose handler runs. A service has none, so there it stands for the client, the query or the row. */
+  readonly actor: string
+  /** The actor that has sent the message, if it is one. */
+  readonly sender?: string | undefined
+  /** The payload of a call of a service. An overrun counts against it, because one client may call for many users. */
+  readonly payload?: Schema.Json | undefined
+  readonly limitMs: number
+  readonly allowance?: Allowance | undefined
+}
+
+const maxNameLength = 128
+
+/** A node remembers thousands of names, and users choose how long they are. */
+export const shortened = (name: string): string => name.length > maxNameLength ? `#${ofText(name)}` : name
+
+/** The name of an actor, given its key as JSON. */
+export const nameOfActor = (type: string, key: string): string => `${type}/${key}`
+
+interface Request {
+  readonly service: string
+  readonly payload: Schema.Json
+}
+
+const actorOf = ({ actorKeys }: Procedure, { payload, service }: Request): string | undefined =>
+  // The Schema of the procedure has accepted the payload.
+  actorKeys && shortened(nameOfActor(service, actorKeys.textOf(partAt(payload, ["key"]) as ActorKey)))
+
+/** A call. Those of one session to one service have the same actor, so they keep their order. */
+export const ofCall = (procedure: Procedure, call: Request & { readonly session: string }): Runnable => {
+  const actor = actorOf(procedure, call)
+  return {
+    procedure: procedure.fullName,
+    actor: actor ?? call.session,
+    payload: actor === undefined ? call.payload : undefined,
+    limitMs: procedure.timeLimitMs,
+  }
+}
+
+/** A read. Reads have no order, so a costly one holds up only those of the same procedure. */
+export const ofRead = (procedure: Procedure, query: Request): Runnable => ({
+  procedure: procedure.fullName,
+  actor: `${procedure.fullName} ${actorOf(procedure, query) ?? shortened(JSON.stringify(query.payload))}`,
+  limitMs: procedure.timeLimitMs,
+})
+
+/** An entry that runs no handler, such as the opening of a session. */
+export const bookkeeping: Runnable = { procedure: "", actor: "", limitMs: Infinity }
+
+/** The defect of a run that its leader has stopped, or whose result it could not store. The next run dies with it at once. */
+export class Overrun extends Error {
+  /** Whether the run has had the whole time limit of its procedure. */
+  readonly hadFullLimit: boolean
+  /** Whether `onOverrun` has been tried, and has failed in the same way. */
+  isUnhandled = false
+
+  constructor(message: string, hadFullLimit: boolean, options?: ErrorOptions) {
+    super(message, options)
+    this.hadFullLimit = hadFullLimit
+    // The stack would show only the scheduler.
+    this.stack = String(this)
+  }
+}

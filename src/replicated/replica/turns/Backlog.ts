@@ -1,0 +1,167 @@
+/**
+ * The work of one class that waits for the node. Lanes take turns. One whose first item is slow stands aside until that item
+ * has a turn of its own, so it holds up no others.
+ *
+ * @module
+ */
+import type { Runnable } from "../../machine/Runnable.ts"
+import { FairQueue, type Lane } from "./FairQueue.ts"
+import { sliceMs, type Turns } from "./Turns.ts"
+
+/** The most lanes that one look sets aside. */
+const maxSetAside = 256
+
+/** An item of a backlog. */
+export interface Item {
+  readonly runnable: Runnable
+  /** Called when its lane is set aside, perhaps not for the first time. */
+  readonly onSetAside?: (() => void) | undefined
+}
+
+export interface Dependencies<A> {
+  readonly turns: Pick<Turns, "costs" | "awaitTurn" | "endTurn">
+  /** Default: that of its actor. */
+  readonly laneOf?: (item: A) => string
+  readonly isSlow: (item: A) => boolean
+  /** Whether an item waits for something else. Then its lane stands aside until `unblock`. Default: none does. */
+  readonly isBlocked?: (item: A) => boolean
+  /** Called when a lane that was set aside can go on. */
+  readonly wake: () => void
+}
+
+export class Backlog<A extends Item> {
+  /** The items since the last look. If one slice can take them all, they need no lanes. */
+  private arrived: Array<A> = []
+  private readonly queue: FairQueue<A>
+  /** The lanes that have got a turn, and have not used it yet. */
+  private readonly called = new Set<Lane<A>>()
+  private blocked: Array<Lane<A>> = []
+  private readonly with: Dependencies<A>
+
+  constructor(dependencies: Dependencies<A>) {
+    this.with = dependencies
+    this.queue = new FairQueue({
+      procedureOf: ({ runnable }) => runnable.procedure,
+      costOf: ({ runnable }) => dependencies.turns.costs.of(runnable),
+    })
+  }
+
+  get size(): number {
+    return this.arrived.length + this.queue.size
+  }
+
+  /** Whether any item could be taken now, unless it turns out to be slow. */
+  get isReady(): boolean {
+    return this.arrived.length > 0 || this.queue.isReady || this.called.size > 0
+  }
+
+  /** The slow item that has the turn. */
+  get slow(): A | undefined {
+    return this.called.size === 0 ? undefined : this.called.values().next().value?.first.item
+  }
+
+  /** How many items waited in the lane of this one at the last look. */
+  aheadOf(item: A): number {
+    return this.queue.size === 0 ? 0 : this.queue.laneOf(this.laneOf(item))?.size ?? 0
+  }
+
+  push(item: A): void {
+    this.arrived.push(item)
+  }
+
+  /** Puts items back, in front of the others of their lanes. */
+  unshift(items: ReadonlyArray<A>): void {
+    for (const item of items.toReversed()) this.queue.unshift(this.laneOf(item), item)
+  }
+
+  /** Takes the slow item that has the turn. It must run at once. */
+  takeSlow(): A | undefined {
+    const [lane] = this.called
+    if (lane === undefined) return undefined
+    this.called.delete(lane)
+    this.with.turns.endTurn()
+    return this.queue.shift(lane)
+  }
+
+  /** Takes the next quick item. */
+  takeNext(): A | undefined {
+    const lane = this.nextLane()
+    return lane && this.queue.shift(lane)
+  }
+
+  /** Takes quick items that are expected to fill a slice, for as long as `fits` accepts them. It gets their position too. */
+  takeSlice(fits: (item: A, at: number) => boolean): Array<A> {
+    const { arrived, queue, with: { isBlocked, isSlow, turns: { costs } } } = this
+    let expectedMs = 0
+    const isTaken = (item: A, at: number) => {
+      if (at === 0) expectedMs = 0
+      if (expectedMs >= sliceMs || !fits(item, at)) return false
+      expectedMs += costs.of(item.runnable)
+      return true
+    }
+    if (queue.size === 0 && arrived.every((item, at) => !isBlocked?.(item) && !isSlow(item) && isTaken(item, at))) {
+      this.arrived = []
+      return arrived
+    }
+    const taken: Array<A> = []
+    for (let lane; (lane = this.nextLane()) && isTaken(lane.first.item, taken.length);) taken.push(queue.shift(lane))
+    return taken
+  }
+
+  /** Looks again at the lanes that were blocked. */
+  unblock(): void {
+    if (this.blocked.length === 0) return
+    for (const lane of this.blocked.splice(0)) this.queue.resume(lane)
+    this.with.wake()
+  }
+
+  /** Removes all items, and returns them. */
+  clear(): Array<A> {
+    if (this.called.size > 0) this.with.turns.endTurn()
+    this.called.clear()
+    this.blocked = []
+    return [...this.queue.clear(), ...this.arrived.splice(0)]
+  }
+
+  private laneOf(item: A): string {
+    return this.with.laneOf?.(item) ?? item.runnable.actor
+  }
+
+  private nextLane(): Lane<A> | undefined {
+    const { queue } = this
+    for (const item of this.arrived.splice(0)) this.enqueue(item)
+    for (let count = 0; count < maxSetAside; count++) {
+      const lane = queue.peek()
+      if (lane === undefined) break
+      const { item } = lane.first
+      if (this.with.isBlocked?.(item)) this.blocked.push(lane)
+      else if (!this.with.isSlow(item)) return lane
+      else this.with.turns.awaitTurn({ runnable: item.runnable, offer: () => this.offer(lane) })
+      this.setAside(lane)
+    }
+    return undefined
+  }
+
+  private enqueue(item: A): void {
+    const name = this.laneOf(item)
+    this.queue.push(name, item)
+    if (item.onSetAside !== undefined && this.queue.laneOf(name)?.place === undefined) item.onSetAside()
+  }
+
+  private setAside(lane: Lane<A>): void {
+    this.queue.suspend(lane)
+    for (const { onSetAside } of this.queue.itemsOf(lane)) {
+      if (onSetAside === undefined) break
+      onSetAside()
+    }
+  }
+
+  private offer(lane: Lane<A>): boolean {
+    if (this.queue.laneOf(lane.name) !== lane) return false
+    const isSlow = this.with.isSlow(lane.first.item) && !this.with.isBlocked?.(lane.first.item)
+    if (isSlow) this.called.add(lane)
+    else this.queue.resume(lane)
+    this.with.wake()
+    return isSlow
+  }
+}

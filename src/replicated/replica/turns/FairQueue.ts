@@ -1,0 +1,207 @@
+/**
+ * A queue in which procedures take turns by the time that they use, and so do the lanes within each procedure.
+ *
+ * Among lanes this is weighted fair queueing (Demers, Keshav and Shenker, 1989): the next item is the one that would end
+ * first if all lanes ran at once. So a quick item passes any number of slower ones, and none waits for ever. Items that cost
+ * nothing leave in the order of their arrival.
+ *
+ * @module
+ */
+import { violated } from "../../../internal/invariant.ts"
+import * as Tree from "../../../model/table/tree.ts"
+import { Recent } from "../Recent.ts"
+
+/** What a queue needs to know of its items. */
+export interface Weights<A> {
+  readonly procedureOf: (item: A) => string
+  /** The time that it is expected to take. */
+  readonly costOf: (item: A) => number
+}
+
+interface Node<A> {
+  readonly item: A
+  /** Its number in the order of arrival. */
+  readonly arrival: number
+  next: Node<A> | undefined
+}
+
+/** Items that keep their order. It is never empty. Only its queue changes it. */
+export interface Lane<A> {
+  readonly name: string
+  first: Node<A>
+  last: Node<A>
+  size: number
+  /** `undefined` while it is suspended. */
+  place: Place<A> | undefined
+}
+
+/** Where a lane waits for the turn of its first item. */
+interface Place<A> {
+  readonly lane: Lane<A>
+  readonly procedure: Procedure<A>
+  readonly costMs: number
+  /** When the item would end, by the time of its procedure. */
+  readonly endMs: number
+  readonly arrival: number
+}
+
+/** So many lanes per procedure keep their debt after they have emptied. */
+const maxDebtors = 1024
+
+/** The most places that one look corrects. */
+const maxCorrections = 256
+
+const byEnd = <A>(a: Place<A>, b: Place<A>): number => a.endMs - b.endMs || a.arrival - b.arrival
+
+function* nodesOf<A>({ first }: Lane<A>): Generator<Node<A>> {
+  for (let node: Node<A> | undefined = first; node !== undefined; node = node.next) yield node
+}
+
+/** The lanes whose first items are for one procedure. */
+class Procedure<A> {
+  usedMs = 0
+  /** The time that each lane would have had if all ran at once. */
+  sharedMs = 0
+  readonly places = Tree.loader<Place<A>>(byEnd)<true>([], [])
+  /** The `endMs` of each lane's latest item. */
+  readonly ends = new Recent<number>(maxDebtors)
+
+  get first(): Place<A> {
+    return this.places.minKey() ?? violated("a procedure waits without a lane")
+  }
+
+  precedes(other: Procedure<A>): boolean {
+    return (this.usedMs - other.usedMs || this.first.arrival - other.first.arrival) < 0
+  }
+}
+
+export class FairQueue<A> {
+  /** The number of items, with those of suspended lanes. */
+  size = 0
+  private readonly lanes = new Map<string, Lane<A>>()
+  private readonly procedures = new Map<string, Procedure<A>>()
+  /** Those with a lane that is not suspended. */
+  private readonly waiting = new Set<Procedure<A>>()
+  /** What the latest procedure to run had used before. One that has been idle starts from there, and saves nothing up. */
+  private usedMs = 0
+  private arrivals = 0
+  private readonly weights: Weights<A>
+
+  constructor(weights: Weights<A>) {
+    this.weights = weights
+  }
+
+  /** Whether a lane waits that is not suspended. */
+  get isReady(): boolean {
+    return this.waiting.size > 0
+  }
+
+  laneOf(name: string): Lane<A> | undefined {
+    return this.lanes.get(name)
+  }
+
+  *itemsOf(lane: Lane<A>): Generator<A> {
+    for (const { item } of nodesOf(lane)) yield item
+  }
+
+  /** Adds an item at the end of a lane. */
+  push(name: string, item: A): void {
+    const node = { item, arrival: ++this.arrivals, next: undefined }
+    const lane = this.lanes.get(name)
+    if (lane === undefined) return this.open(name, node)
+    lane.last = lane.last.next = node
+    lane.size++
+    this.size++
+  }
+
+  /** Puts an item back at the front of a lane. It counts as older than all others. */
+  unshift(name: string, item: A): void {
+    const lane = this.lanes.get(name)
+    const node = { item, arrival: -++this.arrivals, next: lane?.first }
+    if (lane === undefined) return this.open(name, node)
+    lane.first = node
+    lane.size++
+    this.size++
+    if (lane.place !== undefined) this.resume(lane)
+  }
+
+  /** The lane whose turn it is. */
+  peek(): Lane<A> | undefined {
+    for (let corrections = 0;; corrections++) {
+      let next: Procedure<A> | undefined
+      for (const procedure of this.waiting) if (next === undefined || procedure.precedes(next)) next = procedure
+      if (next === undefined) return undefined
+      // A burst arrives before its first run shows what each will cost.
+      const { costMs, lane } = next.first
+      if (corrections === maxCorrections || this.weights.costOf(lane.first.item) <= 2 * costMs) return lane
+      this.resume(lane)
+    }
+  }
+
+  /** Takes the first item of a lane, and charges its cost. The lane is no longer suspended afterwards. */
+  shift(lane: Lane<A>): A {
+    const { first: { item, next }, place } = lane
+    if (place !== undefined) this.charge(place)
+    this.suspend(lane)
+    lane.size--
+    this.size--
+    if (next === undefined) this.lanes.delete(lane.name)
+    else {
+      lane.first = next
+      this.resume(lane)
+    }
+    return item
+  }
+
+  /** Passes over a lane until it is resumed. */
+  suspend(lane: Lane<A>): void {
+    const { place } = lane
+    if (place === undefined) return
+    lane.place = undefined
+    place.procedure.places.delete(place)
+    if (place.procedure.places.size === 0) this.waiting.delete(place.procedure)
+  }
+
+  /** Gives a lane a place for its first item, instead of any that it has. */
+  resume(lane: Lane<A>): void {
+    this.suspend(lane)
+    const { arrival, item } = lane.first
+    const procedure = this.procedureOf(item)
+    const costMs = this.weights.costOf(item)
+    const endMs = Math.max(procedure.sharedMs, procedure.ends.get(lane.name) ?? 0) + costMs
+    lane.place = { lane, procedure, costMs, endMs, arrival }
+    procedure.places.set(lane.place, true)
+    procedure.usedMs = Math.max(procedure.usedMs, this.usedMs)
+    this.waiting.add(procedure)
+  }
+
+  /** Removes all items, and returns them in the order of their arrival. */
+  clear(): Array<A> {
+    const nodes = this.lanes.values().flatMap(nodesOf).toArray()
+    for (const lane of this.lanes.values()) this.suspend(lane)
+    this.lanes.clear()
+    this.size = 0
+    return nodes.sort((a, b) => a.arrival - b.arrival).map(({ item }) => item)
+  }
+
+  private open(name: string, node: Node<A>): void {
+    const lane = { name, first: node, last: node, size: 1, place: undefined }
+    this.lanes.set(name, lane)
+    this.size++
+    this.resume(lane)
+  }
+
+  private charge({ costMs, endMs, lane, procedure }: Place<A>): void {
+    this.usedMs = procedure.usedMs
+    procedure.usedMs += costMs
+    procedure.sharedMs += costMs / procedure.places.size
+    procedure.ends.set(lane.name, endMs)
+  }
+
+  private procedureOf(item: A): Procedure<A> {
+    const name = this.weights.procedureOf(item)
+    const procedure = this.procedures.get(name) ?? new Procedure()
+    this.procedures.set(name, procedure)
+    return procedure
+  }
+}

@@ -1,0 +1,144 @@
+/**
+ * Remembers the runs that have exceeded their time limit, so that an endless handler costs others that limit once.
+ *
+ * - The run itself is in **quarantine**: its repeat dies at once, and so its caller or its row learns of the fault.
+ * - Its actor is on **probation**: further runs of that procedure get only a short time.
+ * - After a second overrun, the procedure is on probation for all actors that have not yet shown that it ends for them.
+ *
+ * A probation ends by itself, and the next one lasts twice as long.
+ *
+ * @module
+ */
+import { Duration } from "effect"
+import { ofText } from "../../../model/hash.ts"
+import type { Call } from "../../machine/Batch.ts"
+import type { Run } from "../../machine/Evaluator.ts"
+import { Overrun, type Runnable } from "../../machine/Runnable.ts"
+import type { LongRun } from "../../machine/WriteSet.ts"
+import { maxOverruns } from "../limits.ts"
+import { Recent } from "../Recent.ts"
+import type { Costs } from "./Costs.ts"
+
+/** The longest run after which a leader is still sure to lead. It is half an election timeout. */
+export const briefMs = 250
+
+/** If a stop comes this late, the whole process may have been paused. */
+export const lateMs = 250
+
+/** The time limit of an actor on probation. */
+export const shortMs = 50
+
+const quarantineMs = 60_000
+
+/** How long the first probation lasts, of an actor and of a procedure. */
+const firstProbationMs = { ofActor: 300_000, ofProcedure: 60_000 }
+
+/** The longest probation. Overruns are forgotten when none has followed for so long after it. */
+const maxProbationMs = 3_600_000
+
+interface Probation {
+  readonly overruns: number
+  readonly untilMs: number
+}
+
+const inWords = (ms: number): string => Duration.format(Duration.millis(ms))
+
+/** The defect of a handler that has exceeded its time limit. */
+export const overrun = (limitMs: number): Overrun =>
+  new Overrun(
+    `it was stopped after ${inWords(limitMs)}; look for an endless loop, read large ranges in pages, or give the ` +
+      "procedure a longer TimeLimit",
+    true,
+  )
+
+/** The defect of a handler that was stopped after the time that it was allowed. */
+export const defectAfter = (allowedMs: number, { limitMs, procedure }: Runnable): Overrun =>
+  allowedMs >= limitMs ? overrun(allowedMs) : new Overrun(
+    `it was stopped after ${
+      inWords(allowedMs)
+    }, because an earlier run of ${procedure} had used up its time limit of ` +
+      `${inWords(limitMs)}; look for an endless loop, or give the procedure a longer TimeLimit`,
+    false,
+  )
+
+/** Names what is put on probation if a run overruns. */
+export const culpritOf = ({ actor, payload }: Runnable): string =>
+  payload === undefined ? actor : `#${ofText(JSON.stringify(payload))}`
+
+/** Describes a run for other nodes. */
+export const reportOf = ({ actor, procedure, sender }: Runnable, ms: number, culprit?: string): LongRun => ({
+  procedure,
+  actor,
+  ...sender !== undefined && { sender },
+  ms: Math.round(ms),
+  ...culprit !== undefined && { culprit },
+})
+
+/** A name that all evaluations of one call share. */
+export const nameOfCall = ({ request, session }: Call): string => `${session} ${request}`
+
+/** A name that all evaluations of one run share. A row gets another one when it is due at another time. */
+export const nameOfRun = ({ reason, where }: Pick<Run, "reason" | "where">): string =>
+  reason._tag === "Call"
+    ? nameOfCall(reason.call)
+    : JSON.stringify([where, reason._tag === "Row" && reason.row.position])
+
+/** The overruns that one node knows of. */
+export class Overruns {
+  private readonly quarantined = new Recent<{ readonly defect: Overrun; readonly untilMs: number }>(maxOverruns)
+  /** When the last of those ends; `undefined` once it has. */
+  private quarantinesEndMs: number | undefined
+  private readonly ofActors = new Recent<Probation>(maxOverruns)
+  private readonly ofProcedures = new Map<string, Probation>()
+  private readonly costs: Costs
+  private readonly nowMs: () => number
+
+  constructor(costs: Costs, nowMs: () => number) {
+    this.costs = costs
+    this.nowMs = nowMs
+  }
+
+  /** How long a run may take. */
+  allowedMs(runnable: Runnable): number {
+    const { allowance, limitMs, procedure } = runnable
+    if (allowance !== undefined) return allowance === "full" ? limitMs : Math.min(limitMs, shortMs)
+    const ofProcedure = this.ofProcedures.size === 0 ? undefined : this.ofProcedures.get(procedure)
+    if (ofProcedure === undefined) return limitMs
+    if (this.lasts(this.ofActors.get(`${procedure} ${culpritOf(runnable)}`))) return Math.min(limitMs, shortMs)
+    return this.lasts(ofProcedure) && !this.costs.hasEnded(runnable) ? Math.min(limitMs, briefMs) : limitMs
+  }
+
+  /** Notes that a run has had its whole time limit. `culprit` is the result of `culpritOf`. */
+  add(procedure: string, culprit: string): void {
+    const name = `${procedure} ${culprit}`
+    this.ofActors.set(name, this.after(this.ofActors.get(name), firstProbationMs.ofActor, 0))
+    this.ofProcedures.set(procedure, this.after(this.ofProcedures.get(procedure), firstProbationMs.ofProcedure, 1))
+  }
+
+  /** Has the run with this name die at once. */
+  quarantine(name: string, defect: Overrun): void {
+    this.quarantinesEndMs = this.nowMs() + quarantineMs
+    this.quarantined.set(name, { defect, untilMs: this.quarantinesEndMs })
+  }
+
+  /** The defect with which a run dies at once, if it is in quarantine. Its name is computed only if any run is. */
+  defectOf<A>(run: A, nameOf: (run: A) => string): Overrun | undefined {
+    if (this.quarantinesEndMs === undefined) return undefined
+    const nowMs = this.nowMs()
+    if (nowMs >= this.quarantinesEndMs) this.quarantinesEndMs = undefined
+    const found = this.quarantined.get(nameOf(run))
+    return found !== undefined && nowMs < found.untilMs ? found.defect : undefined
+  }
+
+  private lasts(probation: Probation | undefined): boolean {
+    return probation !== undefined && this.nowMs() < probation.untilMs
+  }
+
+  /** The probation after one more overrun, of which the first `free` ones have none. */
+  private after(last: Probation | undefined, firstMs: number, free: number): Probation {
+    const nowMs = this.nowMs()
+    const overruns = last === undefined || nowMs > last.untilMs + maxProbationMs ? 1 : last.overruns + 1
+    const forMs = overruns > free ? Math.min(firstMs * 2 ** (overruns - free - 1), maxProbationMs) : 0
+    return { overruns, untilMs: nowMs + forMs }
+  }
+}

@@ -1,0 +1,237 @@
+/**
+ * Decides when a node runs what. A node has one thread, and cannot interrupt a handler and go on with it later. So the best
+ * that it can do for others is this: they wait for the one run that is under way, and never for a second.
+ *
+ * **Quick work** runs in slices, and has a class. After a full slice a class rests briefly, so that the node reads its sockets
+ * and the other classes have a slice too. While others are active, a class gets only its share of the time.
+ *
+ * **A slow run** waits for a turn of its own, whatever its class. The next turn begins when the quick work that has piled up
+ * is done. If that never ends, the pause is as long as the run that follows, so slow runs get half of the time.
+ *
+ * @module
+ */
+import { Number, Record } from "effect"
+import type { Timers } from "../../../internal/time/Timers.ts"
+import type { Runnable } from "../../machine/Runnable.ts"
+import type { LongRun } from "../../machine/WriteSet.ts"
+import { Costs, slowMs } from "./Costs.ts"
+import { FairQueue } from "./FairQueue.ts"
+import { briefMs, Overruns } from "./Overruns.ts"
+
+/** How long a class runs before the others have a turn. */
+export const sliceMs = 10
+
+/** The rest after a slice. Without one, a node would hardly look at its sockets. */
+export const restMs = 2
+
+/** The part of the time that a class gets while others are active, after it has run for `burstMs` at full speed. */
+const shares = {
+  calls: { share: 1, burstMs: Infinity },
+  reads: { share: 1, burstMs: Infinity },
+  /** Messages, timers, and the other due rows. */
+  due: { share: 1 / 2, burstMs: 15 },
+  /** Of live queries. A round that rests would be overtaken by writes, and sending its answers takes time too. */
+  reruns: { share: 1 / 5, burstMs: 250 },
+  /** Migrations, indexes and splits. */
+  upkeep: { share: 1 / 2, burstMs: 0 },
+} as const
+
+export type Class = keyof typeof shares
+
+/** A class counts as active for so long after its work. After a slow run that is an eighth of the run, within these bounds. */
+const quietMs = { minimum: 5, maximum: 25 }
+
+/** If a turn has not been used after this long, the next one begins. Its holder may be waiting for the log. */
+const turnMs = 250
+
+/** A timer cannot wait for less. */
+const epsilonMs = 0.01
+
+/** The most tickets that are returned unused before other work goes on. */
+const maxReturned = 256
+
+/** A place in the queue for slow runs. */
+export interface Ticket {
+  readonly runnable: Runnable
+  /** Offers it the turn. Returns false if it needs none any more. Otherwise `Turns.endTurn` follows. */
+  readonly offer: () => boolean
+}
+
+interface Dependencies {
+  readonly after: Timers["after"]
+  readonly nowMs: () => number
+}
+
+/** What one class has used. */
+class Account {
+  activeMs = -Infinity
+  /** Set while it waits. Only a timer ends a wait, so the node reads its sockets first, however busy it has been since. */
+  cancelWait: (() => void) | undefined
+  /** Called when its wait is over. */
+  readonly waiting = new Set<() => void>()
+  private creditMs: number
+  private countedMs = 0
+  private readonly terms: typeof shares[Class]
+
+  constructor(terms: Account["terms"]) {
+    this.terms = terms
+    this.creditMs = terms.burstMs
+  }
+
+  /** When it is within its share again. */
+  get solventMs(): number {
+    return this.creditMs >= 0 ? -Infinity : this.countedMs - this.creditMs / this.terms.share
+  }
+
+  private creditAt(nowMs: number): number {
+    return Math.min(this.terms.burstMs, this.creditMs + this.terms.share * (nowMs - this.countedMs))
+  }
+
+  /** Time that it has taken while it was in debt was time that nobody else wanted, so it owes nothing for earlier slices. */
+  charge(ms: number, nowMs: number): void {
+    this.creditMs = Math.max(0, this.creditAt(nowMs - ms)) - (1 - this.terms.share) * ms
+    this.countedMs = this.activeMs = nowMs
+  }
+}
+
+/** The scheduler of one replica. */
+export class Turns {
+  readonly costs: Costs = new Costs()
+  readonly overruns: Overruns
+  /** The clock of its timers. */
+  readonly nowMs: () => number
+  /** Whether calls or reads wait for the log. They will need the node again in a moment. Its replica sets this. */
+  isAwaitingLog: () => boolean = () => false
+  private readonly accounts = Record.map(shares, (terms) => new Account(terms))
+  private readonly tickets = new FairQueue<Ticket>({
+    procedureOf: ({ runnable }) => runnable.procedure,
+    costOf: ({ runnable }) => this.costs.of(runnable),
+  })
+  /** The latest slow run, and how long all have taken together. */
+  private slow = { endMs: -Infinity, ms: 0, totalMs: 0 }
+  /** Until when a ticket has the turn. */
+  private turnEndsMs = -Infinity
+  private cancelOffer: (() => void) | undefined
+  private readonly with: Dependencies
+
+  constructor(dependencies: Dependencies) {
+    this.with = dependencies
+    this.nowMs = dependencies.nowMs
+    this.overruns = new Overruns(this.costs, dependencies.nowMs)
+  }
+
+  // Quick work.
+
+  /** Whether a class may begin a slice now. If not, `wake` is called when it is worth asking again. */
+  mayRun(name: Class, wake: () => void): boolean {
+    const account = this.accounts[name]
+    if (account.cancelWait === undefined) {
+      const waitMs = this.waitMs(account)
+      if (waitMs < epsilonMs) return true
+      this.wait(account, waitMs)
+    }
+    account.waiting.add(wake)
+    return false
+  }
+
+  /** Notes the time that a class has just used, apart from slow runs. */
+  used(name: Class, ms: number): void {
+    this.accounts[name].charge(ms, this.nowMs())
+    if (ms >= sliceMs) this.rest(name)
+  }
+
+  /** Runs a slice of a class, and notes its time. */
+  slice<A>(name: Class, run: () => A): A {
+    const beginMs = this.nowMs() - this.slow.totalMs
+    const result = run()
+    this.used(name, this.nowMs() - this.slow.totalMs - beginMs)
+    return result
+  }
+
+  rest(name: Class): void {
+    this.wait(this.accounts[name], restMs)
+  }
+
+  // Slow runs.
+
+  /** Whether a run needs a turn of its own. One on probation does, because its time limit is shorter than that of a slice. */
+  isSlow(runnable: Runnable): boolean {
+    return this.costs.of(runnable) >= slowMs || this.overruns.allowedMs(runnable) < runnable.limitMs
+  }
+
+  /** Notes a run that has just ended by itself, or was stopped. Call it outside any time limit. */
+  ran(runnable: Pick<Runnable, "procedure" | "actor" | "sender">, ms: number, hasEnded = true): void {
+    this.costs.note(runnable, ms, hasEnded)
+    if (ms >= slowMs) this.slow = { endMs: this.nowMs(), ms, totalMs: this.slow.totalMs + ms }
+  }
+
+  /** Learns from a long run at another node. Clients have waited for that too. */
+  hear(run: LongRun): void {
+    this.ran(run, run.ms, run.culprit === undefined)
+    if (run.culprit !== undefined) this.overruns.add(run.procedure, run.culprit)
+  }
+
+  /** Queues for a turn. The messages of one sender share a lane, so a burst does not keep other slow work waiting. */
+  awaitTurn(ticket: Ticket): void {
+    this.tickets.push(ticket.runnable.sender ?? ticket.runnable.actor, ticket)
+    if (this.cancelOffer === undefined) this.offerAfter(0)
+  }
+
+  /** The holder of the turn is about to run, or has given up. */
+  endTurn(): void {
+    this.turnEndsMs = -Infinity
+    if (this.tickets.isReady) this.offerAfter(0)
+  }
+
+  stop(): void {
+    this.tickets.clear()
+    this.cancelOffer?.()
+    this.cancelOffer = undefined
+  }
+
+  private waitMs(account: Account): number {
+    const nowMs = this.nowMs()
+    const { solventMs } = account
+    return solventMs <= nowMs ? 0 : Math.min(solventMs, this.activeMs(nowMs, account) + quietMs.minimum) - nowMs
+  }
+
+  /** When quick work last ran, apart from that of one class. */
+  private activeMs(nowMs: number, except?: Account): number {
+    if (this.isAwaitingLog()) return nowMs
+    return Math.max(...Object.values(this.accounts).map((account) => account === except ? -Infinity : account.activeMs))
+  }
+
+  private wait(account: Account, ms: number): void {
+    account.cancelWait?.()
+    account.cancelWait = this.with.after(ms, () => {
+      const all = [...account.waiting]
+      account.cancelWait = undefined
+      account.waiting.clear()
+      for (const wake of all) wake()
+    })
+  }
+
+  private offerAfter(ms: number): void {
+    this.cancelOffer?.()
+    this.cancelOffer = this.with.after(ms, () => this.offer())
+  }
+
+  private offer(): void {
+    const { tickets } = this
+    this.cancelOffer = undefined
+    for (let returned = 0, lane; returned < maxReturned && (lane = tickets.peek()); returned++) {
+      const waitMs = this.beginMs(lane.first.item.runnable) - this.nowMs()
+      if (waitMs >= epsilonMs) return this.offerAfter(waitMs)
+      if (tickets.shift(lane).offer()) this.turnEndsMs = this.nowMs() + turnMs
+    }
+    if (tickets.isReady) this.offerAfter(restMs)
+  }
+
+  /** When the turn of a slow run may begin, unless more quick work comes first. */
+  private beginMs(runnable: Runnable): number {
+    const { endMs, ms } = this.slow
+    const ownMs = Math.min(this.costs.of(runnable), this.overruns.allowedMs(runnable))
+    const quietAtMs = Math.max(endMs, this.activeMs(this.nowMs())) + Number.clamp(ms / 8, quietMs)
+    return Math.max(this.turnEndsMs, Math.min(endMs + Math.max(ownMs, Math.min(ms, briefMs)), quietAtMs))
+  }
+}

@@ -1,0 +1,261 @@
+/**
+ * Chooses the due rows that a service handles next, at its leader.
+ *
+ * Usually that is the earliest row. But if that one is slow, or more are due than a slice can take, the agenda goes through
+ * the due rows and sorts them into lanes, which take turns. A row that was sent joins the lane of its sender or that of its
+ * receiver, whichever has more rows. So neither a burst from one actor nor one for one actor holds up any other.
+ *
+ * It changes under the time limit of a batch, so it is discarded with its evaluator.
+ *
+ * @module
+ */
+import { Result } from "effect"
+import { knobs } from "../../../internal/knobs.ts"
+import { textOf } from "../../../model/table/Key.ts"
+import { defaultTimeLimitMs } from "../../machine/annotations.ts"
+import { type DueRow, isAfter } from "../../machine/DueRows.ts"
+import { DueScan } from "../../machine/DueScan.ts"
+import type { LeaderEvaluator } from "../../machine/LeaderEvaluator.ts"
+import { type Runnable, shortened } from "../../machine/Runnable.ts"
+import type { DueCall } from "../../machine/Service.ts"
+import type { ServiceInstance } from "../../machine/ServiceInstance.ts"
+import { Backlog } from "../turns/Backlog.ts"
+import { nameOfRun } from "../turns/Overruns.ts"
+import type { Ticket, Turns } from "../turns/Turns.ts"
+
+/** A row to run. */
+export interface Chosen {
+  readonly row: DueRow
+  readonly runnable: Runnable
+}
+
+/** Rows that follow each other in their index, and share a lane. So a million timers of one actor take no memory. */
+interface Stretch extends Chosen {
+  readonly lane: string
+  last: DueRow
+}
+
+/** So many owners' rows are counted before the count begins again. */
+const maxCounted = 4096
+
+const dueIndexes = ["due", "dueDate"] as const
+
+export class Agenda {
+  /** Whether the last batch has left rows that could have run. */
+  isBehind = false
+  /** `undefined` while the rows run in their plain order. */
+  private scans: ReadonlyArray<DueScan> | undefined
+  /** Whether the scans have come to the present. */
+  private hasSeenAll = true
+  private readonly waiting: Backlog<Stretch>
+  /** The row that was chosen last, and those that have been skipped since. */
+  private latest: Stretch | undefined
+  private skipped: Array<Stretch> = []
+  private readonly counts = new Map<string, number>()
+  /** They wait here until the time limit of the batch is over. */
+  private readonly tickets: Array<Ticket> = []
+  private readonly service: ServiceInstance
+  private readonly evaluator: LeaderEvaluator
+  private readonly turns: Turns
+
+  constructor(service: ServiceInstance, evaluator: LeaderEvaluator, turns: Turns, wake: () => void) {
+    this.service = service
+    this.evaluator = evaluator
+    this.turns = turns
+    this.waiting = new Backlog({
+      turns: { costs: turns.costs, awaitTurn: (ticket) => this.tickets.push(ticket), endTurn: () => turns.endTurn() },
+      laneOf: ({ lane }) => lane,
+      isSlow: (stretch) =>
+        stretch.lane === stretch.runnable.actor && this.rows.has(stretch.row) && this.isSlow(stretch),
+      wake,
+    })
+  }
+
+  /** Whether it has rows that may be able to run now. */
+  get hasRows(): boolean {
+    return (this.waiting.isReady || !this.hasSeenAll) && !this.service.dueWork.isSuspended
+  }
+
+  get hasOwners(): boolean {
+    return this.rows.tables.some(({ turns }) => turns !== undefined)
+  }
+
+  /** The slow row that has the turn. */
+  get slow(): Chosen | undefined {
+    return this.waiting.slow
+  }
+
+  /** Takes that row, unless it has gone meanwhile. Call it outside the time limit. */
+  takeSlow(): Chosen | undefined {
+    const stretch = this.waiting.takeSlow()
+    return stretch && this.isDue(this.latest = this.firstOf(stretch)) ? this.latest : undefined
+  }
+
+  /** The next quick row. It looks for further ones until `hasLookedEnough`. */
+  next(hasLookedEnough: () => boolean): Chosen | undefined {
+    if (this.service.dueWork.isSuspended) return undefined
+    const first = this.rows.firstAt(this.evaluator)
+    if (this.scans !== undefined) this.catchUp(this.scans)
+    let { scans } = this
+    if (scans === undefined) {
+      const chosen = first && { row: first, runnable: this.runnableOf(first) }
+      if (chosen === undefined || !(this.isSlow(chosen) || (this.isBehind && this.hasOwners))) return chosen
+      scans = this.scans = this.beginLanes(chosen)
+    }
+    if (!this.waiting.isReady || this.hasSeenAll || !hasLookedEnough()) this.look(scans, hasLookedEnough)
+    return this.latest = this.nextInLanes()
+  }
+
+  /** Ends a batch, outside its time limit. */
+  settle(isCut: boolean): void {
+    if (this.service.dueWork.isSuspended || this.scans?.some((scan) => scan.isAheadOf(this.evaluator))) this.close()
+    if (this.scans !== undefined) this.catchUp(this.scans)
+    this.isBehind = isCut || this.hasRows
+    for (const ticket of this.tickets.splice(0)) this.turns.awaitTurn(ticket)
+  }
+
+  /** Goes back to the plain order. */
+  close(): void {
+    this.waiting.clear()
+    this.leaveLanes()
+  }
+
+  private get rows(): ServiceInstance["dueWork"]["rows"] {
+    return this.service.dueWork.rows
+  }
+
+  // Lanes.
+
+  /** A service without owners has one lane, and all its rows wait for the slow one. */
+  private beginLanes({ row, runnable }: Chosen): ReadonlyArray<DueScan> {
+    if (!this.hasOwners) {
+      this.waiting.push({ row, runnable, lane: runnable.actor, last: row })
+      return []
+    }
+    return this.rows.tables.flatMap((table) => dueIndexes.map((index) => new DueScan(() => this.rows, table, index)))
+  }
+
+  private leaveLanes(): void {
+    this.scans = this.latest = undefined
+    this.hasSeenAll = true
+    this.isBehind = false
+    this.skipped = []
+    this.counts.clear()
+  }
+
+  /** Takes in what has happened since the last row was chosen. */
+  private catchUp(scans: ReadonlyArray<DueScan>): void {
+    const { latest, waiting } = this
+    this.latest = undefined
+    if (latest?.row.isSkipped) this.skipped.push(latest)
+    else if (latest !== undefined && this.isDue(latest)) waiting.unshift([latest])
+    if (waiting.size === 0 && this.hasSeenAll) return this.leaveLanes()
+    if (this.rows.skipped === undefined && this.skipped.length > 0) {
+      for (const { row } of this.skipped) row.isSkipped = false
+      waiting.unshift(this.skipped.splice(0))
+    }
+    for (const scan of scans) scan.follow((row) => waiting.push(this.stretchOf(row, this.laneOf(row))))
+  }
+
+  /** Sorts further due rows into their lanes. */
+  private look(scans: ReadonlyArray<DueScan>, hasLookedEnough: () => boolean): void {
+    const { evaluator, waiting } = this
+    this.hasSeenAll = true
+    for (const scan of scans) {
+      let open: Stretch | undefined
+      let count = 0
+      for (const row of waiting.size < knobs.maxAgendaRows ? scan.advance(evaluator) : []) {
+        const lane = this.laneOf(row)
+        if (open?.lane === lane) open.last = row
+        else waiting.push(open = this.stretchOf(row, lane))
+        if (++count % knobs.rowsPerLook !== 0 || !hasLookedEnough()) continue
+        this.hasSeenAll = false
+        break
+      }
+    }
+  }
+
+  private nextInLanes(): Stretch | undefined {
+    for (let passed = 0, stretch; passed < knobs.rowsPerLook && (stretch = this.waiting.takeNext()); passed++) {
+      const first = this.firstOf(stretch)
+      if (!this.isDue(first)) continue
+      if (!this.isSlow(first)) return first
+      // The other rows of its sender go on meanwhile.
+      this.waiting.push({ ...first, lane: first.runnable.actor })
+    }
+    return undefined
+  }
+
+  /** Splits off the first row of a stretch that was just taken, and puts the others back. */
+  private firstOf(stretch: Stretch): Stretch {
+    const { lane, last, row } = stretch
+    if (last === row) return stretch
+    const next = this.rows.after(row)
+    if (next !== undefined && !isAfter(next.position, last.position)) {
+      this.waiting.unshift([{ ...this.stretchOf(next, lane), last }])
+    }
+    return { ...stretch, last: row }
+  }
+
+  private stretchOf(row: DueRow, lane: string): Stretch {
+    return { row, runnable: this.runnableOf(row), lane, last: row }
+  }
+
+  private laneOf(row: DueRow): string {
+    const { actor, sender } = this.ownersOf(row)
+    if (sender === undefined) return actor
+    if (this.counts.size >= maxCounted) this.counts.clear()
+    const from = `from ${sender}`
+    return this.count(actor) > this.count(from) ? actor : from
+  }
+
+  private count(lane: string): number {
+    const count = (this.counts.get(lane) ?? 0) + 1
+    this.counts.set(lane, count)
+    return count
+  }
+
+  // Rows.
+
+  private isDue({ row }: Chosen): boolean {
+    const { dateMs, nowMs } = this.evaluator
+    return row.atMs <= (row.index === "due" ? nowMs : dateMs ?? nowMs) && this.rows.has(row)
+  }
+
+  /** A row in quarantine is quick, since its handler does not run. */
+  private isSlow({ row, runnable }: Chosen): boolean {
+    if (!this.turns.isSlow(runnable)) return false
+    return this.turns.overruns.defectOf({ where: this.whereOf(row), reason: { _tag: "Row", row } }, nameOfRun) ===
+      undefined
+  }
+
+  private runnableOf(row: DueRow): Runnable {
+    const { actor, sender } = this.ownersOf(row)
+    const call = this.callOf(row)
+    const procedure = call && this.evaluator.services.get(call.service)?.service.procedures.get(call.procedure)
+    return {
+      procedure: procedure?.fullName ?? this.whereOf(row),
+      actor,
+      sender,
+      limitMs: procedure?.timeLimitMs ?? defaultTimeLimitMs,
+      allowance: call?.allowance,
+    }
+  }
+
+  /** If this function or the next one throws, the row has no owner. Its handler will report a row that cannot be read. */
+  private ownersOf({ key, table: { turns } }: DueRow): Pick<Runnable, "actor" | "sender"> {
+    const owners = turns && Result.getOrUndefined(Result.try(() => turns.ownersOf(key)))
+    if (owners === undefined) return { actor: shortened(textOf(key)) }
+    const [actor, sender] = owners
+    return { actor: shortened(actor), sender: sender === undefined ? undefined : shortened(sender) }
+  }
+
+  private callOf({ key, table }: DueRow): DueCall | undefined {
+    const callOf = table.turns?.callOf
+    return callOf && Result.getOrUndefined(Result.try(() => callOf(this.rows.rowsOf(table)?.get(key))))
+  }
+
+  private whereOf({ table }: DueRow): string {
+    return `${this.service.service.name}.${table.name}`
+  }
+}

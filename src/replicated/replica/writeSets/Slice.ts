@@ -1,0 +1,177 @@
+/**
+ * The pace of one batch. It gives due rows and calls a slice of time each, and measures every run.
+ *
+ * It runs under the time limit of its batch, so the scheduler hears of the times only afterwards.
+ *
+ * @module
+ */
+import { violated } from "../../../internal/invariant.ts"
+import { defaultTimeLimitMs } from "../../machine/annotations.ts"
+import type { DueRow } from "../../machine/DueRows.ts"
+import type { Pace, Run } from "../../machine/Evaluator.ts"
+import type { Prefetcher } from "../../machine/rows/StoredTables.ts"
+import { ofCall, type Runnable } from "../../machine/Runnable.ts"
+import type { ServiceInstance } from "../../machine/ServiceInstance.ts"
+import type { Draft, Request } from "../RequestQueue.ts"
+import { slowMs } from "../turns/Costs.ts"
+import { nameOfRun } from "../turns/Overruns.ts"
+import { sliceMs, type Turns } from "../turns/Turns.ts"
+import type { Chosen } from "./Agenda.ts"
+import type { Agendas, Located } from "./Agendas.ts"
+
+/** What a batch runs: quick work, with or without due rows, or one slow call or row in a turn of its own. */
+export type Plan =
+  | { readonly _tag: "Quick"; readonly hasRows: boolean }
+  | { readonly _tag: "SlowCall"; readonly runnable: Runnable }
+  | { readonly _tag: "SlowRow" } & Located
+
+/** A run of this batch. */
+export interface Timed {
+  readonly run: Run
+  readonly runnable: Runnable
+  /** Whether a later batch can run it by itself. A deadline cannot wait, and nor can a call whose locks are free again. */
+  readonly canWait: boolean
+  /** How long the batch had run before it. */
+  readonly afterMs: number
+  ms: number
+}
+
+interface Dependencies {
+  readonly turns: Turns
+  readonly agendas: Agendas
+  readonly prefetcher: Prefetcher | undefined
+}
+
+export class Slice implements Pace {
+  readonly plan: Plan
+  readonly draft: Draft
+  readonly runs: Array<Timed> = []
+  /** The services whose due rows it has left for lack of time. */
+  private readonly cut = new Set<ServiceInstance>()
+  private readonly usedMs = { calls: 0, due: 0 }
+  /** The class whose time is running, and its run if that has begun. */
+  private current: keyof Slice["usedMs"] = "calls"
+  private running: Timed | undefined
+  private hadSlowRun = false
+  private readonly beganMs: number
+  private lapMs: number
+  /** The request and the rows that were chosen last. The rows of other services may come between a choice and its run. */
+  private request: Request | undefined
+  private readonly rows = new Map<ServiceInstance, Runnable>()
+  private readonly with: Dependencies
+
+  constructor(dependencies: Dependencies, plan: Plan, draft: Draft) {
+    this.with = dependencies
+    this.plan = plan
+    this.draft = draft
+    this.beganMs = this.lapMs = dependencies.turns.nowMs()
+  }
+
+  /** Whether it may run due rows of which the services' own times say nothing. */
+  get hasChosenRows(): boolean {
+    return this.plan._tag === "SlowRow" || this.with.agendas.areBehind
+  }
+
+  /** How long it has run. */
+  get elapsedMs(): number {
+    return this.with.turns.nowMs() - this.beganMs
+  }
+
+  /** Whether due rows have used up their slice. */
+  get isFullOfRows(): boolean {
+    return this.usedMs.due >= sliceMs
+  }
+
+  order(services: ReadonlyArray<ServiceInstance>): ReadonlyArray<ServiceInstance> {
+    return this.with.agendas.order(services)
+  }
+
+  hasRows(service: ServiceInstance): boolean {
+    return this.with.agendas.hasRows(service) || (this.plan._tag === "SlowRow" && this.plan.service === service)
+  }
+
+  nextRow(service: ServiceInstance, isNested: boolean): DueRow | undefined {
+    const { agendas } = this.with
+    if (isNested && agendas.isBehind(service)) return undefined
+    this.lap("due")
+    const chosen = this.choose(service)
+    if (chosen === undefined) agendas.left(service)
+    else this.rows.set(service, chosen.runnable)
+    return chosen?.row
+  }
+
+  takes(index: number): boolean {
+    const { draft: { batch, requests }, with: { agendas, prefetcher } } = this
+    const request = this.request = requests[index] ?? violated("a batch has more entries than requests")
+    this.lap("calls")
+    if ((index > 0 && this.usedMs.calls >= sliceMs) || agendas.holdUp(request.entry)) return false
+    // Whoever has waited for a slow run must not wait for a second one.
+    if (this.hadSlowRun && (index > 0 || this.runs.at(-1)?.canWait === true)) return false
+    prefetcher?.before(batch.entries, index)
+    return true
+  }
+
+  begin(run: Run): void {
+    const { reason, service, where } = run
+    const kind = reason._tag === "Call" ? "calls" : "due"
+    if (this.running !== undefined || kind !== this.current) this.lap(kind)
+    const chosen = reason._tag === "Row"
+      ? this.rows.get(service)
+      : reason._tag === "Call" && reason.call === this.request?.entry
+      ? this.request.runnable
+      : undefined
+    const runnable = chosen ??
+      (reason._tag === "Call"
+        ? ofCall(reason.procedure, reason.call)
+        : { procedure: where, actor: "", limitMs: defaultTimeLimitMs })
+    this.running = { run, runnable, canWait: chosen !== undefined, afterMs: this.lapMs - this.beganMs, ms: 0 }
+    this.runs.push(this.running)
+  }
+
+  /** Call it once the batch is evaluated. Tells the scheduler what it has used. */
+  end(): void {
+    this.lap("calls")
+    const { usedMs: { calls, due }, with: { agendas, turns } } = this
+    for (const { ms, run, runnable } of this.runs) {
+      if (turns.overruns.defectOf(run, nameOfRun) === undefined) turns.ran(runnable, ms)
+    }
+    if (this.draft.requests.length > 0) turns.used("calls", calls)
+    if (this.rows.size > 0 || due >= sliceMs / 2) turns.used("due", due)
+    agendas.settle(this.cut)
+  }
+
+  private choose(service: ServiceInstance): Chosen | undefined {
+    const { plan } = this
+    const agenda = this.with.agendas.of(service)
+    if (plan._tag === "SlowRow" && plan.service === service && !this.rows.has(service)) {
+      return service.dueWork.rows.has(plan.row) ? plan : undefined
+    }
+    if (this.mayRunRows) return agenda.next(this.hasLookedEnough)
+    this.cut.add(service)
+    return undefined
+  }
+
+  private get mayRunRows(): boolean {
+    const { plan } = this
+    const isPlanned = plan._tag === "SlowCall" || (plan._tag === "Quick" && plan.hasRows)
+    return isPlanned && !this.isFullOfRows && !this.hadSlowRun
+  }
+
+  private readonly hasLookedEnough = (): boolean => {
+    this.lap("due")
+    return this.usedMs.due >= sliceMs / 2
+  }
+
+  /** Ends the run that is under way. The time from now on belongs to this class. */
+  private lap(next: Slice["current"]): void {
+    const { running } = this
+    const nowMs = this.with.turns.nowMs()
+    const ms = nowMs - this.lapMs
+    if (running !== undefined) running.ms = ms
+    if (running !== undefined && ms >= slowMs) this.hadSlowRun = true
+    else this.usedMs[this.current] += ms
+    this.running = undefined
+    this.current = next
+    this.lapMs = nowMs
+  }
+}

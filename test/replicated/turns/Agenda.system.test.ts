@@ -1,0 +1,203 @@
+import { expect, it } from "@effect/vitest"
+import { Clock, Duration, Effect, Fiber, References, Schema } from "effect"
+import { Rpc, RpcGroup } from "effect/rpc"
+import { KeyValue, ReadOnly, ReplicatedService, Table, TimeLimit } from "@synod/synod"
+import { busyFor, TestCluster } from "@synod/synod/testing"
+import { SeededRandom } from "../../../src/replicated/machine/EntryContext.ts"
+
+/** A row takes `ms`, or for ever if that is negative. Its handler adds `children` like itself, which are due in the past. */
+const Chore = Schema.Struct({
+  owner: Schema.String,
+  sender: Schema.String,
+  id: Schema.String,
+  dueMs: Schema.NullOr(Schema.Finite),
+  ms: Schema.Finite,
+  children: Schema.Int,
+})
+type Chore = typeof Chore.Type
+const Chores = Table.schema(Chore, { key: ({ id, owner, sender }) => [owner, sender, id], due: ({ dueMs }) => dueMs })
+const Done = Schema.Struct({ id: Schema.String, atMs: Schema.Finite, stop: Schema.NullOr(Schema.String) })
+const State = Schema.Struct({ chores: Chores, done: Table.schema(Done, { key: ({ id }) => id }) })
+type State = typeof State.Type
+
+function* end({ chores, done }: State, chore: Chore, stop: string | null) {
+  const { children, id, owner, sender } = chore
+  if (Table.has(done, id)) throw new Error(`${id} has run twice`)
+  const born = Array.from({ length: children }, (_, at) => ({ ...chore, id: `${id}.${at}`, dueMs: 0, children: 0 }))
+  const rest = Table.setMany(Table.remove(chores, [owner, sender, id]), born)
+  return [{ chores: rest, done: Table.set(done, { id, atMs: yield* Clock.currentTimeMillis, stop }) }] as const
+}
+
+function* handle(state: State, chore: Chore) {
+  busyFor(chore.ms < 0 ? Infinity : chore.ms)
+  return yield* end(state, chore, null)
+}
+
+const serviceOf = (onDue: ReplicatedService.DueHandler<State, Chore, never>) =>
+  ReplicatedService.make("House", {
+    rpcs: RpcGroup.make(
+      Rpc.make("Add", { payload: { chores: Schema.Array(Chore) }, success: Schema.Finite }),
+      Rpc.make("Long").annotate(TimeLimit, "20 seconds"),
+      Rpc.make("Done", { success: Schema.Array(Done) }).annotate(ReadOnly, true),
+    ),
+    state: State,
+    initial: Schema.decodeUnknownSync(State)({ chores: [], done: [] }),
+    handlers: {
+      *Add(state, { chores }) {
+        const nowMs = yield* Clock.currentTimeMillis
+        const due = chores.map((chore) => ({ ...chore, dueMs: nowMs + chore.dueMs! }))
+        return [{ ...state, chores: Table.setMany(state.chores, due) }, nowMs]
+      },
+      Long: (state) => Effect.succeed([state, undefined] as const),
+      Done: (state) => Effect.succeed([state, [...state.done]] as const),
+    },
+    onDue: { chores: onDue },
+  })
+
+const Plain = serviceOf(handle)
+const InTurns = serviceOf(ReplicatedService.inTurns(handle, {
+  ownersOf: (key) => {
+    const [owner, sender] = key as unknown as [string, string]
+    return sender === "" ? [owner] : [owner, sender]
+  },
+  callOf: ({ owner }) => owner === "patient" ? { service: "House", procedure: "Long" } : undefined,
+  onStop: (state, chore, { message }) => end(state, chore, message),
+}))
+
+const chore = (owner: string, id: string, ms: number, more?: Partial<Chore>): Chore => ({
+  ...{ owner, id, ms, sender: "", dueMs: 0, children: 0 },
+  ...more,
+})
+
+const many = (count: number, make: (at: number) => Chore) => Array.from({ length: count }, (_, at) => make(at))
+
+const on = (service: typeof Plain) => <A, E, R>(test: Effect.Effect<A, E, R>) =>
+  test.pipe(
+    Effect.provide(TestCluster.layer({ services: [service], timeLimits: true })),
+    Effect.provideService(References.MinimumLogLevel, "None"),
+  )
+
+const done = Effect.map(
+  Effect.flatMap(Plain.client, ({ Done }) => Done()),
+  (all) => new Map(all.map((one) => [one.id, one])),
+)
+
+/** Adds a quick row of a healthy owner again and again. Returns how long each call took, and each row after its call. */
+const waitsFor = Effect.fnUntraced(function* (forMs: number) {
+  const { Add } = yield* Plain.client
+  const [ofCalls, added] = [new Array<number>(), new Map<string, number>()]
+  for (const endMs = (yield* Clock.currentTimeMillis) + forMs; (yield* Clock.currentTimeMillis) < endMs;) {
+    const id = `healthy ${yield* Clock.currentTimeMillis}`
+    const [took, atMs] = yield* Effect.timed(Add({ chores: [chore("healthy", id, 0.1, { sender: "friend" })] }))
+    ofCalls.push(Duration.toMillis(took))
+    added.set(id, atMs)
+    yield* Effect.sleep(70)
+  }
+  yield* Effect.sleep("6 seconds")
+  const all = yield* done
+  return { ofCalls, ofRows: Array.from(added, ([id, atMs]) => (all.get(id)?.atMs ?? Infinity) - atMs) }
+})
+
+/** The healthy owner has been here before the others. */
+const beside = Effect.fnUntraced(function* (chores: ReadonlyArray<Chore>, forMs: number) {
+  yield* waitsFor(1)
+  yield* (yield* Plain.client).Add({ chores })
+  return yield* waitsFor(forMs)
+})
+
+it.effect.each(
+  [
+    ["60 ms of one owner", 60, many(30, (at) => chore("bad", `${at}`, 60))],
+    ["60 ms of many owners", 60, many(30, (at) => chore(`${at}`, `${at}`, 60))],
+    ["300 ms from one sender", 300, many(8, (at) => chore(`${at}`, `${at}`, 300, { sender: "bad" }))],
+    ["3 ms from one sender", 3, many(400, (at) => chore(`${at}`, `${at}`, 3, { sender: "bad" }))],
+    ["3 ms for one owner", 3, many(400, (at) => chore("bad", `${at}`, 3, { sender: `${at}` }))],
+  ] as const,
+)(
+  "beside a burst of rows of %s, others wait for one run, and all rows end",
+  ([, runMs, chores]) =>
+    Effect.gen(function* () {
+      const { ofCalls, ofRows } = yield* beside(chores, 1000)
+      expect(Math.max(...ofCalls, ...ofRows)).toBeLessThan(runMs + 100)
+      const all = yield* done
+      expect(chores.filter(({ id }) => all.get(id)?.stop !== null)).toEqual([])
+    }).pipe(on(InTurns)),
+)
+
+it.effect("the slow rows of a service without owners keep their order, and only its own calls wait, for a second", () =>
+  Effect.gen(function* () {
+    const [{ Add, Long }, { Put }] = [yield* Plain.client, yield* KeyValue.client]
+    const chores = many(40, (at) => chore(`${99 - at}`, `${at}`, 60))
+    const atMs = yield* Add({ chores })
+    const puts = yield* Effect.forkChild(Effect.replicateEffect(Effect.timed(Put({ key: "k", value: "v" })), 100))
+    const waits = (yield* Effect.replicateEffect(Effect.timed(Long()), 100)).map(([took]) => Duration.toMillis(took))
+    expect(waits.filter((ms) => ms > 160)).toEqual([expect.toSatisfy((ms: number) => ms > 900 && ms < 1200)])
+    expect(Math.max(...(yield* Fiber.join(puts)).map(([took]) => Duration.toMillis(took)))).toBeLessThan(160)
+    yield* Effect.sleep("5 seconds")
+    const all = yield* done
+    const times = chores.map(({ id }) => all.get(id)!.atMs - atMs)
+    expect(times).toEqual(times.toSorted((a, b) => b - a))
+  }).pipe(on(Plain)))
+
+it.effect("slow rows get nearly all of the time while nothing else waits", () =>
+  Effect.gen(function* () {
+    const atMs = yield* (yield* Plain.client).Add({ chores: many(25, (at) => chore(`${at}`, `${at}`, 300)) })
+    yield* Effect.sleep("12 seconds")
+    const all = yield* done
+    expect(all.size).toBe(25)
+    expect(Math.max(...all.values().map((one) => one.atMs)) - atMs).toBeLessThan(1.15 * 25 * 300)
+  }).pipe(on(InTurns)))
+
+it.effect("a row has the time limit of its procedure, and onStop hears of one that exceeds it", () =>
+  Effect.gen(function* () {
+    yield* (yield* Plain.client).Add({ chores: [chore("patient", "long", 6000), chore("other", "too long", 6000)] })
+    yield* Effect.sleep("20 seconds")
+    const all = yield* done
+    expect([all.get("long")?.stop, all.get("too long")?.stop]).toEqual([
+      null,
+      expect.stringContaining("stopped after 5s"),
+    ])
+  }).pipe(on(InTurns)))
+
+it.effect("an endless row that is tried again and again costs others its time limit once, whoever leads", () =>
+  Effect.gen(function* () {
+    yield* (yield* Plain.client).Add({ chores: [chore("bad", "endless", -1)] })
+    const { Long } = yield* Plain.client
+    const waits = yield* Effect.replicateEffect(Effect.delay(Effect.timed(Long()), "1 second"), 140)
+    const long = waits.map(([took]) => Duration.toMillis(took)).filter((ms) => ms > 150)
+    expect(long).toHaveLength(1)
+    expect(long[0]).toBeLessThan(5100)
+  }).pipe(on(Plain)))
+
+it.effect.each([1, 2, 3])(
+  "drawn rows each run once, and those of one owner in their order (seed %i)",
+  (seed) =>
+    Effect.gen(function* () {
+      const random = new SeededRandom()
+      random.reseed(seed, 0)
+      const oneOf = <A>(...all: Array<A>) => all[Math.floor(random.nextDouble() * all.length)]!
+      const chores = many(150, (at) =>
+        chore(oneOf("a", "b", "c", `${at}`), `${at}`, oneOf(0, 0, 0, 0, 1, 1, 4, 4, 30, seed === 3 ? 300 : 8), {
+          sender: oneOf("", "", "a", "x"),
+          dueMs: oneOf(0, 0, at, 3 * at),
+          children: oneOf(0, 0, 0, 2),
+        }))
+      yield* (yield* Plain.client).Add({ chores })
+      yield* Effect.sleep("60 seconds")
+      const all = yield* done
+      expect(all.size).toBe(chores.reduce((sum, { children }) =>
+        sum + 1 + children, 0))
+      for (
+        const own of Map.groupBy(
+          chores.filter(({ sender }) =>
+            sender === ""
+          ),
+          ({ owner }) => owner,
+        ).values()
+      ) {
+        const inOrder = own.toSorted((a, b) => a.dueMs! - b.dueMs! || (a.id < b.id ? -1 : 1))
+        const times = inOrder.map(({ id }) => all.get(id)!.atMs)
+        expect(times).toEqual(times.toSorted((a, b) => a - b))
+      }
+    }).pipe(on(InTurns)),
+)

@@ -1,0 +1,120 @@
+import { expect, it } from "@effect/vitest"
+import { Clock, Duration, Effect, Exit, References, Schema, Stream } from "effect"
+import { Rpc, RpcGroup } from "effect/rpc"
+import { Actor, ReadOnly, TimeLimit } from "@synod/synod"
+import { busyFor, TestCluster } from "@synod/synod/testing"
+
+const payload = { ms: Schema.Finite }
+
+const Mill = Actor.make("Mill", {
+  key: Schema.String,
+  rpcs: RpcGroup.make(
+    Rpc.make("Grind", { payload, success: Schema.Int }),
+    Rpc.make("Hurry", { payload }).annotate(TimeLimit, "100 millis"),
+    Rpc.make("Weigh", { payload, success: Schema.Int }).annotate(ReadOnly, true),
+  ),
+})
+
+let weighings = 0
+const spend = (ms: number) => Effect.sync(() => busyFor(ms < 0 ? Infinity : ms))
+
+const server = Actor.implement(Mill, {
+  state: Schema.Int,
+  initial: 0,
+  handlers: {
+    Grind: ({ ms }, mill) => Effect.andThen(spend(ms), mill.update((sacks) => sacks + 1)),
+    Hurry: ({ ms }) => spend(ms),
+    Weigh: ({ ms }, mill) => (weighings++, Effect.andThen(spend(ms), mill.state)),
+  },
+})
+
+const onCluster = <A, E, R>(test: Effect.Effect<A, E, R>) =>
+  test.pipe(
+    Effect.provide(TestCluster.layer({ services: [server], timeLimits: true })),
+    Effect.provideService(References.MinimumLogLevel, "None"),
+  )
+
+/** How long each of a healthy actor's calls and reads takes while the neighbours go on. */
+const waitsBeside = Effect.fnUntraced(function* (neighbours: Effect.Effect<unknown, unknown>, count: number) {
+  const healthy = (yield* Mill.client)("healthy")
+  const both = Effect.forEach(
+    [healthy.Grind({ ms: 0.1 }), healthy.Weigh({ ms: 0.1 })],
+    (one) => Effect.timed(Effect.delay(one, 7)),
+  )
+  yield* both
+  yield* Effect.forkChild(neighbours)
+  return (yield* Effect.replicateEffect(both, count)).flat().map(([took]) => Duration.toMillis(took) - 7)
+})
+
+it.effect.each(
+  [
+    ["Grind", 3, 300, "one"],
+    ["Grind", 3, 300, "many"],
+    ["Grind", 60, 40, "one"],
+    ["Grind", 60, 40, "many"],
+    ["Grind", 300, 10, "many"],
+    ["Weigh", 3, 300, "many"],
+    ["Weigh", 300, 10, "one"],
+  ] as const,
+)(
+  "beside a burst of %s at %i ms (%i, for %s), others wait for one run",
+  ([procedure, ms, count, actors]) =>
+    Effect.gen(function* () {
+      const at = yield* Mill.client
+      const burst = Array.from(
+        { length: count },
+        (_, n) => at(actors === "one" ? "bad" : `bad ${n}`)[procedure]({ ms }),
+      )
+      expect(Math.max(...yield* waitsBeside(Effect.all(burst, { concurrency: count }), 15))).toBeLessThan(ms + 100)
+    }).pipe(onCluster),
+)
+
+it.effect.each(["Grind", "Weigh"] as const)(
+  "an endless %s that is called again and again costs its time limit once",
+  (procedure) =>
+    Effect.gen(function* () {
+      const bad = (yield* Mill.client)("bad")
+      let calls = 0
+      const again = Effect.forever(
+        Effect.delay(Effect.exit(Effect.suspend(() => bad[procedure]({ ms: -++calls }))), 50),
+      )
+      const waits = yield* waitsBeside(again, 500)
+      expect(calls).toBeGreaterThan(4)
+      expect(waits.filter((ms) => ms > 400).reduce((sum, ms) => sum + ms, 0)).toBeLessThan(5100)
+    }).pipe(onCluster),
+)
+
+it.effect("a time limit below that of a batch holds too, and the calls beside it keep their effect", () =>
+  Effect.gen(function* () {
+    const at = yield* Mill.client
+    const calls = [at("ann").Grind({ ms: 1 }), at("bad").Hurry({ ms: 200 }), at("ann").Grind({ ms: 1 })]
+    const [first, hurried, second] = yield* Effect.forEach(calls, Effect.exit, { concurrency: 3 })
+    expect([first, second]).toEqual(expect.arrayContaining([Exit.succeed(1), Exit.succeed(2)]))
+    expect(String(hurried)).toContain("it was stopped after 100ms")
+  }).pipe(onCluster))
+
+it.effect("a costly live query is not rerun every few seconds while nothing changes", () =>
+  Effect.gen(function* () {
+    yield* Effect.forkChild(Stream.runDrain(Mill.live("large").Weigh({ ms: 200 })))
+    yield* Effect.sleep("1 second")
+    weighings = 0
+    yield* Effect.sleep("30 seconds")
+    expect(weighings).toBe(1)
+  }).pipe(onCluster))
+
+it.effect("a live query gets its answer within one run of another client's costly one", () =>
+  Effect.gen(function* () {
+    const [at, { other }] = [yield* Mill.client, yield* TestCluster]
+    const seenMs = new Map<number, number>()
+    const see = (sacks: number) => Effect.map(Clock.currentTimeMillis, (nowMs) => seenMs.set(sacks, nowMs))
+    yield* Effect.forkChild(Stream.runForEach(Mill.live("small").Weigh({ ms: 0.1 }), see))
+    yield* Effect.forkChild(Effect.provide(Stream.runDrain(Mill.live("large").Weigh({ ms: 200 })), other("synod")))
+    yield* Effect.sleep("1 second")
+    for (let n = 0; n < 8; n++) {
+      yield* at("large").Grind({ ms: 0 })
+      const sacks = yield* at("small").Grind({ ms: 0 })
+      const atMs = yield* Clock.currentTimeMillis
+      while (!seenMs.has(sacks)) yield* Effect.sleep(5)
+      expect(seenMs.get(sacks)! - atMs).toBeLessThan(300)
+    }
+  }).pipe(onCluster))
