@@ -187,7 +187,7 @@ const ownRequest = 0
  */
 export const vetted = ({ address, connect }: Transport, judge: Judge): Transport => ({
   address,
-  connect: ({ lost, opened, responded, silent }) => {
+  connect: ({ lost, opened, responded, ...others }) => {
     let isOver = false
     let cancel: (() => void) | void
     let disconnect: (() => void) | undefined
@@ -205,6 +205,7 @@ export const vetted = ({ address, connect }: Transport, judge: Judge): Transport
       })
     }
     const close = connect({
+      ...others,
       opened: (node, send, cluster) =>
         vet(cluster, () => {
           if (cluster?.id === null) send(AskStatus({ id: ownRequest, onceIdentified: true }))
@@ -215,7 +216,6 @@ export const vetted = ({ address, connect }: Transport, judge: Judge): Transport
         if (response.id !== ownRequest) responded(response)
         else if (response._tag === "Status") vet(response.cluster, () => {})
       },
-      silent,
       lost: (problem) => {
         if (isOver) return
         end()

@@ -3,10 +3,11 @@
  *
  * @module
  */
+import { Schema } from "effect"
 import { invariant } from "../../internal/invariant.ts"
 import { knobs } from "../../internal/knobs.ts"
 import type { Deadlines } from "../../internal/time/Deadlines.ts"
-import type { Request, Response } from "../wire/messages.ts"
+import { RejectionCode, type Request, type Response } from "../wire/messages.ts"
 import type { Rejected, TokenRefused } from "./errors.ts"
 import { maxInFlight } from "./limits.ts"
 
@@ -15,11 +16,16 @@ import { maxInFlight } from "./limits.ts"
  */
 export type Answer = Exclude<Response, { readonly _tag: "NotLeader" | "Unknown" }> | TokenRefused
 
+/** What the error `Rejected` says besides the name of the procedure. */
+export type Rejection = Pick<Rejected, "problem" | "reason" | "code">
+
+const isKnown = Schema.is(RejectionCode)
+
 /** The fields of `Rejected` for an answer that does not serve a request, which `what` names. */
-export const rejectionOf = (answer: Answer, what: string): Pick<Rejected, "problem" | "reason"> => {
+export const rejectionOf = (answer: Answer, what: string): Rejection => {
   if (answer._tag !== "Invalid") return { problem: `it answered ${answer._tag} to ${what}` }
-  const { problem, reason } = answer
-  return reason === undefined || reason === "Token" ? { problem } : { problem, reason }
+  const { code, problem, reason } = answer
+  return { problem, ...reason !== undefined && reason !== "Token" && { reason }, ...isKnown(code) && { code } }
 }
 
 /** One attempt of a request: the link that carries it, and its id there. */
@@ -43,6 +49,8 @@ export abstract class PendingRequest {
   doubt(): void {}
   /** Notes that an attempt has ended for any reason, and that the route is about to send it again. */
   lapse?(): void
+  /** Notes that the node of an attempt is silent. Returns whether this request may be the cause, and must be waited for. */
+  outwaitsSilence?(): boolean
   /** Makes the request that cancels this one at the node, if there is one. */
   cancellation?(id: number): Request | undefined
 

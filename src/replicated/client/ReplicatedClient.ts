@@ -44,7 +44,7 @@ import { transportsTo } from "./partitions/transports.ts"
 import { expireAll, type Expiring, InFlightLimiter } from "./PendingRequest.ts"
 import type { ReplicatedClientService } from "./ReplicatedClientService.ts"
 import { type Fork, Link, type LinkUser, Route } from "./Route.ts"
-import type { OpenStream } from "./streams.ts"
+import { LongWaits, type OpenStream } from "./streams.ts"
 import { memory, type Transport } from "./Transport.ts"
 import { watch } from "./watches.ts"
 
@@ -189,7 +189,8 @@ const ofCluster = Effect.fnUntraced(function* (
   const outage = yield* makeReport(fork)
   const nodes = nodesOf(transports, first, options, { after, fork, onOutage: outage.reporter() })
   const deadlines = new Deadlines(Duration.toMillis(timeout), { after, nowMs: () => monotonicMs(clock) }, expireAll)
-  const { close, requests } = requestsTo(nodes, deadlines, after, stall)
+  const waits = new LongWaits(after, (warning) => fork(Effect.logWarning(warning)))
+  const { close, requests } = requestsTo(nodes, deadlines, after, stall, waits)
   yield* Effect.addFinalizer(close)
   if (options.returnsToFirst && nodes.first !== undefined) {
     yield* Effect.forkScoped(keepTo(nodes.first, nodes, deadlines))
@@ -212,7 +213,13 @@ const keepTo = Effect.fnUntraced(function* (link: Link, { any, leader }: Nodes, 
 })
 
 /** Makes the requests of a client. `close` ends its sessions, fails what is under way, and disconnects. */
-const requestsTo = (nodes: Nodes, deadlines: Deadlines<Expiring>, after: Timers["after"], stall: Report) => {
+const requestsTo = (
+  nodes: Nodes,
+  deadlines: Deadlines<Expiring>,
+  after: Timers["after"],
+  stall: Report,
+  waits: LongWaits,
+) => {
   const { any, leader, nearLeader } = nodes
   const makeLane = (route: Route): Lane => ({
     route,
@@ -232,7 +239,7 @@ const requestsTo = (nodes: Nodes, deadlines: Deadlines<Expiring>, after: Timers[
   const streams = new Set<OpenStream>()
   let isClosed = false
   // A page then needs one socket, and hears of its own writes from the node that has decided them.
-  const subscriptions = once(() => new Subscriptions(nearLeader(), after, stall.reporter()))
+  const subscriptions = once(() => new Subscriptions(nearLeader(), after, stall.reporter(), waits))
   const all = (begin: (follow: Follow) => void) =>
     Stream.suspend(() => isClosed ? Stream.fail(clientClosed) : answersTo(begin, subscriptions(), streams))
   const requests: Omit<ReplicatedClientService, "outage"> = {
@@ -259,7 +266,7 @@ const requestsTo = (nodes: Nodes, deadlines: Deadlines<Expiring>, after: Timers[
       Stream.suspend(() =>
         isClosed
           ? Stream.fail(clientClosed)
-          : watch(options?.atLeader ? nearLeader() : any, { ...options, service, from }, streams)
+          : watch(options?.atLeader ? nearLeader() : any, { ...options, service, from }, streams, waits)
       ),
     status: nodes.status((link) => isClosed ? closed : probe(link, deadlines, { withTraffic: true })),
   }

@@ -568,6 +568,7 @@ export class Link {
       silent: () => {
         if (isCurrent && this.isOpen) { for (const user of this.users) user.silent?.(this) }
       },
+      outwaitsSilence: () => isCurrent && this.outwaitsSilence(),
       lost: (problem) => {
         if (!isCurrent) return
         isCurrent = false
@@ -632,6 +633,11 @@ export class Link {
     this.close()
     retryAll(asked)
     this.open()
+  }
+
+  /** Each request must hear of the silence. */
+  private outwaitsSilence(): boolean {
+    return Array.from(this.asked.values(), ({ pending }) => pending.outwaitsSilence?.()).includes(true)
   }
 
   private markSlow(): void {

@@ -5,11 +5,14 @@
  */
 import { Option, Schema } from "effect"
 import type { Timers } from "../../internal/time/Timers.ts"
+import { nestsAtMost } from "../../model/Json.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { Closed } from "../../network/websocket/Closed.ts"
 import * as Heartbeat from "../../network/websocket/Heartbeat.ts"
-import { decodeResponses, decodeWelcome, Outbox } from "../wire/frames.ts"
+import { decodeRequests, decodeResponses, decodeWelcome, Outbox } from "../wire/frames.ts"
+import { maxDepth, maxFrameDepth } from "../wire/limits.ts"
 import { Invalid, type Request } from "../wire/messages.ts"
+import { isLive } from "../wire/watches.ts"
 import type { Listener, Transport } from "./Transport.ts"
 
 /** How long a node may take to accept a connection, and then to send its welcome. */
@@ -37,12 +40,18 @@ export interface SocketProtocol {
 }
 
 /** Waits for the node's welcome, then passes on its responses. Closes the socket if the node is silent or makes no sense. */
-export const start = (timers: Timers, { opened, responded, silent }: Listener, socket: Socket): SocketProtocol => {
+export const start = (
+  timers: Timers,
+  { opened, outwaitsSilence, responded, silent }: Listener,
+  socket: Socket,
+): SocketProtocol => {
   const outbox = new Outbox(socket.send)
-  const heartbeat = Heartbeat.start(timers, heartbeatMs, {
+  const heartbeat: Heartbeat.Heartbeat = Heartbeat.start(timers, heartbeatMs, {
     beat: (silentBeats) => {
       socket.ping()
-      if (silentBeats > 0) silent()
+      if (silentBeats === 0) return
+      if (outwaitsSilence?.() === true) heartbeat.heard()
+      else silent()
     },
     silence: () => socket.close(new Closed({ end: "Silent", problem: "it has fallen silent" })),
   })
@@ -75,7 +84,19 @@ export const start = (timers: Timers, { opened, responded, silent }: Listener, s
   }
 }
 
-/** Sends requests. A request that is too long for the node fails here, because the node would close the connection. */
+/**
+ * Why a node could not read a request. Only watches and live queries get the whole check, because it takes time, and only
+ * they would be sent again for ever.
+ */
+const problemWithForm = (request: Request, text: string): string | undefined => {
+  const isEndless = request._tag === "Watch" || isLive(request)
+  const isDeep = "payload" in request && text.length > maxFrameDepth && !nestsAtMost(request.payload, maxFrameDepth - 2)
+  if (isDeep) return `the payload nests deeper than ${maxDepth} levels; make it flatter`
+  const decoded = isEndless ? decodeRequests(`[${text}]`) : undefined
+  return typeof decoded === "string" ? `it is malformed: ${decoded}` : undefined
+}
+
+/** Sends requests. One that is too long or malformed fails here, because the node would close the connection. */
 const sender = (
   outbox: Outbox,
   { frameBytes, node }: { readonly frameBytes: number; readonly node: NodeId },
@@ -83,6 +104,8 @@ const sender = (
 ) =>
 (request: Request): void => {
   const text = JSON.stringify(request)
+  const fault = problemWithForm(request, text)
+  if (fault !== undefined) return responded(Invalid({ id: request.id, problem: fault }))
   // A UTF-16 unit takes at most three bytes in UTF-8. Three times the length also covers the brackets around the
   // request.
   const maxBytes = 3 * text.length

@@ -20,6 +20,11 @@ export interface Listener {
   /** The node has sent nothing for a while, although it was pinged. Called again while that lasts. */
   readonly silent: () => void
   /**
+   * A transport may ask this before it reports silence. If it is true, a request probably keeps the node busy. The transport
+   * then reports nothing, and begins its timeout anew.
+   */
+  readonly outwaitsSilence?: () => boolean
+  /**
    * The connection has ended, or never opened, perhaps because the node refuses the client's token. No further event
    * follows. Not called when the client itself closes the connection.
    */

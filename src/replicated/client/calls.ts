@@ -22,6 +22,7 @@ import {
   type Query,
   type Request,
 } from "../wire/messages.ts"
+import { saysTooLongToKeep } from "../wire/wording.ts"
 import {
   type CallError,
   OutcomeUnknown,
@@ -31,13 +32,14 @@ import {
   SessionExpired,
   Unavailable,
 } from "./errors.ts"
-import { maxLanes } from "./limits.ts"
+import { longAnswerLength, maxLanes } from "./limits.ts"
 import {
   type Answer,
   type InFlightLimiter,
   InternalRequest,
   PendingRequest,
   type QueuedRequest,
+  type Rejection,
   rejectionOf,
   SlidingWindow,
 } from "./PendingRequest.ts"
@@ -131,7 +133,7 @@ export class PendingCall extends CallerRequest<Exit, CallError> {
     this.lane.route.ask(this)
   }
 
-  refuse(rejection: Pick<Rejected, "problem" | "reason">): void {
+  refuse(rejection: Rejection): void {
     const { procedure, service } = this.procedure
     // Another node may have taken the call, because nodes of different versions accept different requests.
     this.fail(new Rejected({ service, procedure, ...rejection }), rejection.problem)
@@ -139,13 +141,14 @@ export class PendingCall extends CallerRequest<Exit, CallError> {
 
   request(id: number): Request {
     const { guest, headers, idempotencyKey, isLocal, payload, procedure, service, span } = this.procedure
-    const { name: session, calls: { oldest: settled } } = this.session ??
-      violated("a call is sent before it has a session")
+    const session = this.session ?? violated("a call is sent before it has a session")
+    const settled = session.calls.oldest
     const isFirst = !this.isInDoubt
+    session.settled = settled
     const call: Call = {
       _tag: "Call",
       id,
-      session,
+      session: session.name,
       request: this.number,
       settled,
       service,
@@ -161,7 +164,7 @@ export class PendingCall extends CallerRequest<Exit, CallError> {
   protected take(answer: Answer): void {
     switch (answer._tag) {
       case "Answered":
-        return this.finish(Effect.succeed(answer.exit))
+        return this.takeExit(answer.exit)
       case "NoSession":
         return this.leaveSession()
       case "Unavailable":
@@ -173,6 +176,18 @@ export class PendingCall extends CallerRequest<Exit, CallError> {
       default:
         return this.refuse(rejectionOf(answer, "a call"))
     }
+  }
+
+  private takeExit(exit: Exit): void {
+    if (exit._tag === "Died" && saysTooLongToKeep(exit.defect)) {
+      const { procedure, service } = this.procedure
+      const problem = `${exit.defect}: return less, or read it in pages`
+      return this.finish(Effect.fail(new Rejected({ service, procedure, problem, code: "TooLarge" })))
+    }
+    if (this.session !== undefined && exit._tag !== "Died" && JsonLength.of(exit) >= longAnswerLength) {
+      this.lane.sessions.release(this.session, this.number)
+    }
+    this.finish(Effect.succeed(exit))
   }
 
   override doubt(): void {
@@ -266,7 +281,12 @@ interface Session {
   readonly name: string
   /** The numbers of its calls. One ends when it is answered or given up, and the replicas may then forget its answer. */
   readonly calls: SlidingWindow
+  /** The latest call has told the replicas that they may forget the answers below this number. */
+  settled: number
 }
+
+/** How long the replicas keep a long answer for a client that makes no further call. */
+const releaseMs = 250
 
 /** How many times the client uses its session within the time after which an unused session expires. */
 const keepAlivesPerLife = 3
@@ -282,6 +302,7 @@ export class Sessions {
   private opening: PendingRequest | undefined
   private waiting = new Set<PendingCall>()
   private cancelKeepAlive: () => void = () => {}
+  private cancelRelease: () => void = () => {}
   private pendingKeepAlive: PendingRequest | undefined
 
   constructor(route: Route, after: Timers["after"]) {
@@ -306,6 +327,21 @@ export class Sessions {
   /** Leaves a session that the replicas no longer know. */
   expired(session: Session): void {
     if (session === this.current) this.leave()
+  }
+
+  /**
+   * Lets the replicas forget the long answer to a call, since all sessions share their room. The next call would do that.
+   * If none comes, this closes the session, which nodes of every version understand.
+   */
+  release(session: Session, number: number): void {
+    if (session !== this.current) return
+    this.cancelRelease()
+    this.cancelRelease = this.after(releaseMs, () => {
+      if (session.settled > number) return
+      if (session.calls.size > 0) return this.release(session, number)
+      this.leave()
+      this.route.ask(new InternalRequest((id) => Close({ id, session: session.name })))
+    })
   }
 
   /** Stops opening a session or keeping it alive, without telling the replicas. */
@@ -333,7 +369,7 @@ export class Sessions {
     this.waiting = new Set()
     if (answer._tag === "TokenRefused") return waiting.forEach((call) => call.answer(answer))
     if (answer._tag !== "Opened") return waiting.forEach((call) => call.refuse(rejectionOf(answer, "Open")))
-    const session = { name: answer.session, calls: new SlidingWindow() }
+    const session = { name: answer.session, calls: new SlidingWindow(), settled: 0 }
     this.current = session
     this.keepAlive(session, answer.timeToLiveMs / keepAlivesPerLife)
     for (const call of waiting) call.join(session)
@@ -354,6 +390,7 @@ export class Sessions {
 
   private leave(): void {
     this.cancelKeepAlive()
+    this.cancelRelease()
     this.pendingKeepAlive?.end()
     this.pendingKeepAlive = undefined
     this.current = undefined

@@ -4,7 +4,7 @@
  * @module
  */
 import { Schema } from "effect"
-import { RefusalCode, type Unavailable as Refusal } from "../wire/messages.ts"
+import { RefusalCode, RejectionCode, type Unavailable as Refusal } from "../wire/messages.ts"
 import { Moved } from "../wire/partitions.ts"
 import { Position } from "../wire/watches.ts"
 
@@ -92,7 +92,8 @@ export class SessionExpired extends Schema.TaggedError<SessionExpired>()("Sessio
 
 /**
  * The replicas refuse the request, and nothing was done. Either they run another version of the service, without this
- * procedure or with another Schema for its payload, or the payload is too large.
+ * procedure or with another Schema for its payload, or the payload is too large. With the `code` "TooLarge", it is the answer
+ * or a change that exceeds a limit, and asking again will not help.
  *
  * `reason` is "KeyReused" if the call's idempotency key belongs to another payload. "Aborted" stays within `Transaction.run`,
  * which tries again. "Refused" means that a cluster whose nodes may lie does not allow the request, or its caller. If
@@ -104,6 +105,7 @@ export class Rejected extends Schema.TaggedError<Rejected>()("Rejected", {
   procedure: Schema.String,
   problem: Schema.String,
   reason: Schema.optionalKey(Schema.Literals(["KeyReused", "Aborted", "Refused"])),
+  code: Schema.optionalKey(RejectionCode),
   denial: Schema.optionalKey(Schema.Json),
 }) {
   override get message(): string {

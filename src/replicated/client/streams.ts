@@ -5,7 +5,9 @@
  */
 import { type Array as Arr, Effect, Stream } from "effect"
 import { releaseSuspensions } from "../../internal/private/deno.ts"
+import type { Timers } from "../../internal/time/Timers.ts"
 import type { Unavailable } from "./errors.ts"
+import { warnAfterMs } from "./limits.ts"
 
 /** Something that fails when its client closes. */
 export interface OpenStream {
@@ -37,4 +39,34 @@ export const streamOf = <A, E, S>(
       source.end()
     }))
   return Stream.unwrap(Effect.map(scoped, ({ read }) => Stream.fromPull(Effect.succeed(Effect.andThen(release, read)))))
+}
+
+/** Streams have no timeout, so this tells of those that wait long. It warns once, until none of them waits. */
+export class LongWaits {
+  private readonly cancels = new Map<object, () => void>()
+  private hasWarned = false
+  private readonly after: Timers["after"]
+  private readonly warn: (warning: string) => void
+
+  constructor(after: Timers["after"], warn: (warning: string) => void) {
+    this.after = after
+    this.warn = warn
+  }
+
+  /** Notes that something waits, unless it does already. `describe` gives its name, and the reason. */
+  begin(waiter: object, describe: () => { readonly name: string; readonly problem: string }): void {
+    if (this.cancels.has(waiter)) return
+    const warn = () => {
+      if (this.hasWarned) return
+      this.hasWarned = true
+      const { name, problem } = describe()
+      this.warn(`${name} has had no answer for ${warnAfterMs / 1000} seconds, and the client keeps trying (${problem})`)
+    }
+    this.cancels.set(waiter, this.after(warnAfterMs, warn))
+  }
+
+  end(waiter: object): void {
+    this.cancels.get(waiter)?.()
+    if (this.cancels.delete(waiter) && this.cancels.size === 0) this.hasWarned = false
+  }
 }

@@ -11,7 +11,7 @@ import type { Topics } from "../wire/watches.ts"
 import { ChangesCompacted, refused, Rejected, type WatchError } from "./errors.ts"
 import { type Answer, PendingRequest, rejectionOf } from "./PendingRequest.ts"
 import type { Route } from "./Route.ts"
-import { type OpenStream, streamOf } from "./streams.ts"
+import { type LongWaits, type OpenStream, streamOf } from "./streams.ts"
 
 /** Options of a watch. */
 export interface WatchOptions extends Caller {
@@ -38,6 +38,7 @@ interface Watched extends WatchOptions {
 class PendingWatch extends PendingRequest {
   private readonly watched: Watched
   private readonly route: Route
+  private readonly waits: LongWaits
   /** The next index that the reader needs; `null` until a replica has named one. */
   private next: number | null
   private epoch: number | undefined
@@ -46,12 +47,29 @@ class PendingWatch extends PendingRequest {
   private failure: Effect.Effect<never, WatchError> | undefined
   private wake: () => void = () => {}
 
-  constructor(watched: Watched, route: Route) {
+  constructor(watched: Watched, route: Route, waits: LongWaits) {
     super()
     this.watched = watched
     this.next = watched.from
     this.epoch = watched.epoch
     this.route = route
+    this.waits = waits
+  }
+
+  /** Asks for the changes from its position on. */
+  begin(): void {
+    this.lapse()
+    this.route.ask(this)
+  }
+
+  override lapse(): void {
+    if (this.isOver) return
+    this.waits.begin(this, () => ({ name: `a watch of ${this.watched.service}`, problem: this.route.problem }))
+  }
+
+  override end(): void {
+    this.waits.end(this)
+    super.end()
   }
 
   request(id: number): Request {
@@ -65,6 +83,7 @@ class PendingWatch extends PendingRequest {
 
   answer(answer: Answer): void {
     const { service } = this.watched
+    this.waits.end(this)
     switch (answer._tag) {
       case "Watching":
         return this.reach(answer)
@@ -103,7 +122,7 @@ class PendingWatch extends PendingRequest {
     const { unread } = this
     if (!Arr.isArrayNonEmpty(unread)) return this.failure ?? Effect.andThen(this.told, this.read)
     this.unread = []
-    if (unread.length >= knobs.maxUnreadChanges && this.failure === undefined) this.route.ask(this)
+    if (unread.length >= knobs.maxUnreadChanges && this.failure === undefined) this.begin()
     return Effect.succeed(unread)
   })
 
@@ -140,6 +159,7 @@ class PendingWatch extends PendingRequest {
 
   /** Ends the watch with an error, after the reader has seen all earlier changes. */
   fail(error: WatchError): void {
+    this.waits.end(this)
     this.failure = Effect.fail(error)
     this.wake()
   }
@@ -150,6 +170,7 @@ export const watch = (
   route: Route,
   watched: Watched,
   open: Set<OpenStream>,
+  waits: LongWaits,
 ): Stream.Stream<Changed, WatchError> => {
   const { from, service } = watched
   if (from !== null && !(Number.isSafeInteger(from) && from >= 0)) {
@@ -157,5 +178,5 @@ export const watch = (
     const problem = `changes are numbered from 1 on; watch from a whole number that is not negative, not from ${from}`
     return Stream.fail(new Rejected({ service, procedure: "watch", problem }))
   }
-  return streamOf(open, () => new PendingWatch(watched, route), (pending) => route.ask(pending))
+  return streamOf(open, () => new PendingWatch(watched, route, waits), (pending) => pending.begin())
 }

@@ -176,7 +176,7 @@ export const tooManySessions: Answer = {
 
 /** The answers to a call that is not applied, by the reason that its session or its key gives. */
 export const refusals: {
-  readonly [Reason in "no session" | "too many answers" | "another's" | "reused" | "no room"]: Answer
+  readonly [Reason in "no session" | "too many answers" | "another's" | "reused" | "no room" | "omitted"]: Answer
 } = {
   "no session": { _tag: "NoSession" },
   "too many answers": {
@@ -192,6 +192,13 @@ export const refusals: {
     _tag: "Invalid",
     problem: "its idempotency key was used with another payload; give each request a key of its own",
     reason: "KeyReused",
+  },
+  "omitted": {
+    _tag: "Invalid",
+    problem:
+      "an earlier call with its key has been carried out, but that answer was too long for what is left of the room " +
+      "for answers that are remembered by key (docs/limits.md#calls-and-sessions): read the state, and return less",
+    code: "TooLarge",
   },
   "no room": {
     _tag: "Unavailable",

@@ -20,7 +20,7 @@ import {
   takeDecoded,
   tooManySessions,
 } from "./Batch.ts"
-import { aliasesOf, recogniseAtLeader } from "./callers/repeats.ts"
+import { aliasesOf, isOnlyAtLeader, recogniseAtLeader } from "./callers/repeats.ts"
 import type { DueRow } from "./DueRows.ts"
 import type { Frame } from "./Frame.ts"
 import type { InnerCalls } from "./InnerCalls.ts"
@@ -277,11 +277,13 @@ export abstract class Evaluator extends MachineState {
     if (known !== "new") return refusals[known]
     if (keys === undefined) return this.keepAnswer(session, this.schedule(entry, seed))
     const [remembered, fresh] = this.idempotencyCache.find(keys, this.nowMs, this.limits)
-    if (remembered === "reused" || remembered === "no room") return refusals[remembered]
+    if (typeof remembered === "string" && remembered !== "new") return refusals[remembered]
     const kept = remembered === "new" ? this.schedule(entry, seed) : measure(request, remembered, owner)
     if ("_tag" in kept) return kept
-    for (const key of [...fresh, ...aliasesOf(this, entry, fresh)]) {
-      this.write({ _tag: "Remembered", key, exit: kept.exit, length: kept.length })
+    const isAtLeader = isOnlyAtLeader(this, entry)
+    for (const key of isAtLeader ? [...fresh, ...aliasesOf(this, entry, fresh)] : fresh) {
+      const { exit, length } = isAtLeader ? this.idempotencyCache.fitting(key, kept, this.limits) : kept
+      this.write({ _tag: "Remembered", key, exit, length })
     }
     return this.keepAnswer(session, kept)
   }

@@ -13,7 +13,15 @@ import * as Tree from "../../model/table/tree.ts"
 import * as SchemaCodec from "../../runtime/SchemaCodec.ts"
 import { Exit } from "../wire/calls.ts"
 import * as Form from "./callers/Form.ts"
-import { guestShare, type Limits, maxForgottenPerBatch, rememberedKeyLength, rememberedMs } from "./limits.ts"
+import {
+  guestShare,
+  type Limits,
+  longRememberedLength,
+  maxForgottenPerBatch,
+  rememberedKeyLength,
+  rememberedMs,
+  shareOfShortAnswers,
+} from "./limits.ts"
 import { Values } from "./Provided.ts"
 import type { Work } from "./snapshot/Work.ts"
 
@@ -80,7 +88,14 @@ const positionOf = ({ form, shared, values }: NonNullable<Key["caller"]>, name: 
 ]
 
 /** The state of a key: its answer, "new" if the call must be applied now, or the reason why it must not be. */
-export type Known = Exit | "new" | "reused" | "no room"
+export type Known = Exit | "new" | "reused" | "no room" | "omitted"
+
+/** Stands for an answer that had no room. An older leader takes it for an error, and so does not run the call again either. */
+const omission = "~the call with this key has been answered, but its answer was too long to be remembered"
+
+const omitted: Pick<Row, "exit" | "length"> = { exit: { _tag: "Failure", error: omission }, length: omission.length }
+
+const knownOf = ({ exit }: Row): Known => exit._tag === "Failure" && exit.error === omission ? "omitted" : exit
 
 /**
  * The remembered answers. None is forgotten early: when there is no room, calls with new keys are refused. Guests have
@@ -202,11 +217,23 @@ export class IdempotencyCache {
   private stateOf(key: Key, nowMs: number, { answersLength }: Limits): Known {
     const { guest, name } = key
     const row = this.answerTo(name, nowMs)
-    if (row !== undefined) return haveSamePayload(row, key) ? row.exit : "reused"
+    if (row !== undefined) return haveSamePayload(row, key) ? knownOf(row) : "reused"
     const hasRoom = guest === undefined
       ? this.length < answersLength
       : (this.byGuest.get(guest) ?? 0) < answersLength * guestShare - this.guestsLength
     return hasRoom ? "new" : "no room"
+  }
+
+  /** What to remember of an answer. Otherwise a few long ones would keep out all keys for an hour. */
+  fitting(
+    { guest }: Key,
+    { exit, length }: Pick<Row, "exit" | "length">,
+    limits: Limits,
+  ): Pick<Row, "exit" | "length"> {
+    const room = guest === undefined ? limits.answersLength : limits.answersLength * guestShare
+    const used = guest === undefined ? this.length : this.guestsLength
+    const fits = length < longRememberedLength || used + length <= (1 - shareOfShortAnswers) * room
+    return fits || exit._tag === "Died" ? { exit, length } : omitted
   }
 
   /** Remembers an answer of this length. A call that died has changed nothing, and may be tried again. */

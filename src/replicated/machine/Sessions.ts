@@ -7,7 +7,10 @@
 import { Schema } from "effect"
 import { InFlight } from "../../internal/InFlight.ts"
 import { violated } from "../../internal/invariant.ts"
+import * as JsonLength from "../../model/JsonLength.ts"
 import { Exit } from "../wire/calls.ts"
+import { isFarTooLong } from "../wire/frames.ts"
+import { tooLongToKeep } from "../wire/wording.ts"
 import type { Call } from "./Batch.ts"
 import { type Caller, Form } from "./callers/Form.ts"
 import { guestSessionLength, guestShare, type Limits } from "./limits.ts"
@@ -138,13 +141,23 @@ export const measure = (request: number, exit: Exit, owner?: string): KeptAnswer
   length: JSON.stringify(imageOf(request, exit, owner)).length + ",".length,
 })
 
+const measureOrEstimate = (request: number, exit: Exit, owner?: string): KeptAnswer => {
+  try {
+    return measure(request, exit, owner)
+  } catch (error) {
+    // No string can be that long.
+    if (error instanceof RangeError && isFarTooLong(exit)) return { request, exit, length: JsonLength.of(exit) }
+    throw error
+  }
+}
+
 /**
  * Measures an answer. Throws if a single answer is longer than all answers together may be, unless it reports a defect.
  */
 export const measureWithin = (request: number, exit: Exit, { answersLength }: Limits, owner?: string): KeptAnswer => {
-  const kept = measure(request, exit, owner)
+  const kept = measureOrEstimate(request, exit, owner)
   if (kept.length <= answersLength || exit._tag === "Died") return kept
-  throw new Error(`its answer is ${kept.length} characters of JSON; at most ${answersLength} can be kept`)
+  throw new Error(tooLongToKeep(kept.length, answersLength))
 }
 
 /**
@@ -153,12 +166,17 @@ export const measureWithin = (request: number, exit: Exit, { answersLength }: Li
  */
 export type Known = Exit | "new" | "no session" | "too many answers" | "another's"
 
+/** A session gives way to another if it keeps more than so many times as much. */
+const farMore = 16
+
 /** All open sessions, the least recently used first. That one also expires first, because the clock never goes back. */
 export class Sessions {
   private readonly open = new Map<string, Session>()
   /** The length of all kept answers except those of guests, in UTF-16 units. */
   private length = 0
   private readonly guests = new GuestSessions()
+  /** The result of the latest search of `inTheWayOf`. It is no part of the state. */
+  private largest: string | undefined
 
   constructor(images: ReadonlyArray<SessionImage> = []) {
     for (const { answers, guest, id, settled, usedMs } of images) {
@@ -240,6 +258,27 @@ export class Sessions {
     const isFull = session.answers.size >= limits.answersPerSession ||
       (session.guest === undefined && session.length >= limits.answersLength - this.length)
     return isFull ? "too many answers" : "new"
+  }
+
+  /**
+   * The session to end, if the answers of others leave this one no room, and that one keeps far more. A client that is
+   * idle never settles its last answer. It opens another session, and only a call whose answer was lost fails.
+   */
+  inTheWayOf(id: string, { answersLength }: Limits): string | undefined {
+    const session = this.open.get(id)
+    if (session === undefined || session.guest !== undefined || session.length < answersLength - this.length) {
+      return undefined
+    }
+    const lengthOf = (other: string | undefined) =>
+      (other === undefined ? undefined : this.open.get(other))?.length ?? 0
+    const keepsFarMore = () => lengthOf(this.largest) > farMore * session.length
+    if (keepsFarMore()) return this.largest
+    // Not even all others together keep that much.
+    if (this.length - session.length <= farMore * session.length) return undefined
+    for (const [other, { guest, length }] of this.open) {
+      if (guest === undefined && length > lengthOf(this.largest)) this.largest = other
+    }
+    return keepsFarMore() ? this.largest : undefined
   }
 
   /** Whether the answer to a request is kept. */

@@ -138,6 +138,10 @@ export const expiryGridMs = 250
 /** The longest idempotency key that a caller may choose, in UTF-16 units. */
 export const maxIdempotencyKeyLength = 255
 
+/** An answer of this length, in UTF-16 units, is remembered only while it leaves this share of the room to shorter ones. */
+export const longRememberedLength = 65_536
+export const shareOfShortAnswers = 1 / 8
+
 /** The most callers of another version with whom a call is compared. All have used its key, and begin like its caller. */
 export const maxComparedCallers = 32
 

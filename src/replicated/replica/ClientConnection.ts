@@ -202,8 +202,11 @@ export class ClientConnection implements Connection {
     invariant(call.guest === undefined || values !== undefined, "a guest's call has passed no middleware")
     const length = lengthOf(call, accepted, values)
     const entry = entryOf(this.with, call, accepted, values, length)
-    if (entry._tag === "Call") this.propose(call.id, entry, length, respond)
-    else respond(entry)
+    if (entry._tag !== "Call") return respond(entry)
+    const { machine: { limits, sessions }, queue } = this.with
+    const session = sessions.inTheWayOf(entry.session, limits)
+    if (session !== undefined) queue.add(Close({ session }), 0, () => {})
+    this.propose(call.id, entry, length, respond)
   }
 
   private propose(id: number, entry: Entry, length: number, respond: Respond): void {

@@ -25,7 +25,7 @@ import {
 } from "./admission.ts"
 import { type ForwardProbe, forwardRequest, isForOtherNode } from "./forwarding.ts"
 import { type Guests, nameOf } from "./Guests.ts"
-import { maxPipelinedRequests, unreadTimeoutMs } from "./limits.ts"
+import { maxCountedBytes, maxPipelinedRequests, unreadTimeoutMs } from "./limits.ts"
 import type { Refusal } from "./metrics.ts"
 import type { OpenSocket, SocketDeadlines, Unread } from "./OpenSockets.ts"
 import type { Flow, Job, Scheduler } from "./Scheduler.ts"
@@ -204,7 +204,8 @@ export class Exchange implements Job {
     })
   }
 
-  private readonly noteUnread = (bytes: number): void => {
+  private readonly noteUnread = (unreadBytes: number): void => {
+    const bytes = Math.min(unreadBytes, maxCountedBytes)
     const { client, with: { deadlines, guests, refused, scheduler, unread } } = this
     scheduler.setUnread(this.flow, bytes)
     if (this.guest !== undefined) guests.hold(client, bytes)

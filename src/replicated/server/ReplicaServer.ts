@@ -17,11 +17,22 @@ import { rateLimiter } from "../../network/websocket/rateLimiter.ts"
 import * as ThrottledWarnings from "../../network/websocket/throttledWarnings.ts"
 import { Replica } from "../replica/Replica.ts"
 import { SharedRoom } from "../replica/SharedRoom.ts"
+import { answerTooLarge, changesTooLarge, encodeWithinLimit, withoutLongest } from "../wire/answers.ts"
 import type { ReplicaService } from "../wire/Connection.ts"
-import { decodeRequests, encodeResponse, Outbox, payloadLength } from "../wire/frames.ts"
+import { decodeRequests, encodeResponse, payloadLength } from "../wire/frames.ts"
+import { maxAnswerBytes } from "../wire/limits.ts"
 import { isOfFeed } from "../wire/live.ts"
 import * as Members from "../wire/members.ts"
-import { Answered, type Call, Invalid, type Query, type Request, type Response, Unavailable } from "../wire/messages.ts"
+import {
+  Answered,
+  type Call,
+  Invalid,
+  type Query,
+  type Request,
+  type Response,
+  Unavailable,
+  Unwatch,
+} from "../wire/messages.ts"
 import { isOfPartitions } from "../wire/partitions.ts"
 import { riskOf } from "../wire/token.ts"
 import { isOfOperator } from "../wire/rows.ts"
@@ -32,6 +43,7 @@ import { maxFullSockets } from "./limits.ts"
 import { listen, type SocketClient } from "./listener.ts"
 import * as metrics from "./metrics.ts"
 import { type Job, Scheduler } from "./Scheduler.ts"
+import { Sender } from "./Sender.ts"
 import { type InvalidServer, type Options, type Settings, settle } from "./settings.ts"
 
 /** A running server. */
@@ -122,8 +134,9 @@ interface Dependencies {
 /** How often to ping a client. After three pings without a sign of life it counts as gone. */
 const heartbeatMs = 5000
 
-/** The client may read a frame of so many UTF-16 units slowly. */
-const longFrameLength = 16_384
+interface RequestJob extends Job {
+  readonly isCall: boolean
+}
 
 /** Passes the requests on a WebSocket to the replica, and its responses back. */
 class ClientSocket {
@@ -132,11 +145,10 @@ class ClientSocket {
    * The requests without an answer, by their ids. Calls and queries have a job. Invariant: `open.size <= inFlight`, and
    * no id is both here and in `watches`.
    */
-  private readonly open = new InFlight<number, Job | undefined>()
+  private readonly open = new InFlight<number, RequestJob | undefined>()
   /** Watches, and live queries that are answered. They may last for ever, so the replica limits them separately. */
   private readonly watches = new Set<number>()
-  private releaseUnread: (() => void) | undefined
-  private readonly outbox: Outbox
+  private readonly sender: Sender
   private readonly replica: ReturnType<ReplicaService["connect"]>
   private readonly client: SocketClient
   private readonly with: Dependencies
@@ -145,7 +157,7 @@ class ClientSocket {
     this.client = client
     this.address = client.flow.source.address
     this.with = dependencies
-    this.outbox = new Outbox(this.sendFrame)
+    this.sender = new Sender(client, dependencies, (problem) => this.close("Backlog", problem))
     this.replica = dependencies.replica.connect(this.onResponse, this.onParked, this.address)
   }
 
@@ -171,7 +183,7 @@ class ClientSocket {
       this.open.clear()
       this.watches.clear()
       heartbeat.stop()
-      this.releaseUnread?.()
+      this.sender.close()
       this.replica.close()
       guest?.end()
     })
@@ -223,7 +235,7 @@ class ClientSocket {
   private schedule(request: Call | Query): void {
     const { headers, id, procedure } = request
     const length = payloadLength(request) + (headers === undefined ? 0 : JsonLength.of(headers))
-    const job: Job = { kind: procedure, length, start: () => this.start(request) }
+    const job = { kind: procedure, isCall: request._tag === "Call", length, start: () => this.start(request) }
     this.open.set(id, job)
     if (this.with.scheduler.submit(this.client.flow, job)) return
     this.open.delete(id)
@@ -253,43 +265,40 @@ class ClientSocket {
     if (!wasOpen && !watches.has(id)) return
     if (isLive(response)) watches.add(id)
     else if (!wasOpen && isLast(response)) watches.delete(id)
-    const length = this.respond(this.client.guest === undefined ? response : forGuest(response))
+    const shown = this.client.guest === undefined ? response : forGuest(response)
+    // A call has taken effect. What a node has signed was limited before that.
+    const isOwed = job?.isCall === true || response._tag === "Attested"
+    const length = isOwed ? this.respond(shown) : this.respondWithinLimit(shown)
     if (job !== undefined) this.with.scheduler.finish(this.client.flow, job, length)
   }
 
+  /** Sends a response, or ends its request if it is too long. Of a part, it ends the queries with the longest answer. */
+  private respondWithinLimit(response: Response): number {
+    const text = encodeWithinLimit(response)
+    if (text !== undefined) return this.respond(response, text)
+    if (response._tag !== "Answered" || response.part === undefined) {
+      this.end(response._tag === "Answered" ? answerTooLarge(response.id) : changesTooLarge(response.id))
+      return maxAnswerBytes
+    }
+    const [longest, rest] = withoutLongest(response.part)
+    for (const id of longest) if (this.watches.has(id)) this.end(answerTooLarge(id))
+    return this.respondWithinLimit({ ...response, part: rest })
+  }
+
+  /** Gives a request its last response. If it is a watch or a live query, the replica ends it too. */
+  private end(response: Response): void {
+    const { id } = response
+    this.respond(response)
+    // The replica may be in the middle of answering it.
+    if (this.watches.delete(id)) queueMicrotask(() => this.replica.request(Unwatch({ id })))
+  }
+
   /** Returns the length of the response in UTF-16 units. */
-  private respond(response: Response): number {
+  private respond(response: Response, text: string = encodeResponse(response)): number {
     this.client.guest?.answered(response)
-    const text = encodeResponse(response)
-    this.outbox.push(text)
+    this.sender.send(text, response._tag === "Answered")
     return text.length
   }
-
-  private readonly sendFrame = (frame: string): void => {
-    const { client: { connection, guest }, with: { count, settings: { unsentBytes } } } = this
-    count.framesOut(1)
-    count.bytesOut(frame.length)
-    const isCounted = frame.length + connection.unsentBytes >= longFrameLength || guest !== undefined
-    connection.send(frame, isCounted ? this.noteUnread : undefined)
-    if (isCounted) this.noteUnread()
-    if (connection.unsentBytes > unsentBytes) {
-      this.close("Backlog", `more than ${unsentBytes} bytes wait to be read: connect again and continue from there`)
-    }
-  }
-
-  private readonly noteUnread = (): void => {
-    const { client: { connection: { unsentBytes }, flow, guest }, with: { scheduler, unread } } = this
-    this.releaseUnread?.()
-    this.releaseUnread = unsentBytes > 0 && flow.isOpen ? unread.take(this, unsentBytes, this.onEvicted) : undefined
-    scheduler.setUnread(flow, unsentBytes)
-    guest?.keeps(flow.kept)
-  }
-
-  private readonly onEvicted = (): void =>
-    this.close(
-      "Backlog",
-      "too much waits for all readers, and most for this one: connect again and continue from there",
-    )
 
   private close(end: "Malformed" | "TooFast" | "Backlog" | "Silent", problem: string): void {
     this.client.connection.close(new Closed({ end, problem }))

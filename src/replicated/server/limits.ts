@@ -20,7 +20,7 @@ export const maxFramesPerSecond = 20_000
 /** The most requests of one WebSocket that wait for an answer. */
 export const maxRequestsInFlight = 4096
 
-/** The most that may wait for the reader of one WebSocket. */
+/** The most that may wait for the reader of one WebSocket, apart from long responses. */
 export const maxUnsentBytes: number = 16 * 2 ** 20
 
 /** How long a connection may take until its first request, and a request until the end of its body. */
@@ -45,6 +45,15 @@ export const maxKeptLength = 67_108_864
 
 /** All WebSockets together may have so many times `unsentBytes` unread. Beyond that, the fullest are closed. */
 export const maxFullSockets = 16
+
+/** One WebSocket may have so many times `unsentBytes` in long responses. The three parts of a round that it may ask for fit. */
+export const maxLongShare = 12
+
+/**
+ * What one connection has unread counts at most this much towards the limits that clients share. Otherwise one long answer
+ * would fill them, and any other request would fail, or end its transfer.
+ */
+export const maxCountedBytes: number = maxUnsentBytes
 
 /** The unread HTTP answers of all clients together. Beyond that, the slowest readers are disconnected. */
 export const maxUnreadBytes: number = 64 * 2 ** 20

@@ -38,7 +38,10 @@ export interface Limits {
    * Default: 4,096.
    */
   readonly inFlight?: number
-  /** The most bytes that may wait for a slow reader. Beyond that its connection is closed. Default: 16 MiB. */
+  /**
+   * The most bytes that may wait for a slow reader. Beyond that its connection is closed. Long answers and changes may take
+   * 12 times as much, and a single one any length. Default: 16 MiB.
+   */
   readonly unsentBytes?: number
   /**
    * How long a connection may take until its first request or WebSocket, and a request until the end of its body.

@@ -13,7 +13,7 @@ import * as JsonLength from "../../model/JsonLength.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import * as Message from "../../role/Message.ts"
 import * as SchemaCodec from "../../runtime/SchemaCodec.ts"
-import { maxFrameDepth, maxSharedFrameLength } from "./limits.ts"
+import { maxAnswerBytes, maxFrameDepth, maxSharedFrameLength } from "./limits.ts"
 import * as messages from "./messages.ts"
 import { Attested, type BundleName, Relay, Submit } from "./signed.ts"
 import { Outdated } from "./watches.ts"
@@ -97,16 +97,28 @@ export const decodeResponses = (text: string): ReadonlyArray<messages.Response> 
 /** The welcome in the first frame, or an error message. */
 export const decodeWelcome = (text: string): typeof Welcome.Type | string => decodeBy(welcome, text)
 
-/** The JSON of an answer to live queries. It is made once, however many clients get it. */
-export const jsonOfExit: (exit: messages.Exit) => string = memoize((exit: messages.Exit) => JSON.stringify(exit))
+/** Whether the JSON of a value is sure to exceed `maxAnswerBytes`. Making it could take seconds, or fail. */
+export const isFarTooLong = (json: Schema.Json): boolean => JsonLength.of(json) > 1.25 * maxAnswerBytes
+
+let placeholders = 0
+
+/**
+ * The JSON of an answer to live queries. It is made once, however many clients get it. One that is far too long is never
+ * sent, and gets a text that equals no other.
+ */
+export const jsonOfExit: (exit: messages.Exit) => string = memoize((exit: messages.Exit) =>
+  isFarTooLong(exit) ? `"too long ${placeholders++}"` : JSON.stringify(exit)
+)
 
 export const encodeResponse = (response: messages.Response): string => {
-  if (response._tag !== "Answered" || response.part === undefined) return JSON.stringify(response)
-  const { part: { answers, isComplete }, ...rest } = response
-  const texts = answers.map(({ exit, queries }) =>
+  if (response._tag !== "Answered" || (response.part ?? response.isLive) === undefined) return JSON.stringify(response)
+  const { exit, part, ...rest } = response
+  const fields = `"exit":${jsonOfExit(exit)},${JSON.stringify(rest).slice(1)}`
+  if (part === undefined) return `{${fields}`
+  const texts = part.answers.map(({ exit, queries }) =>
     `{"queries":[${queries}]${exit ? `,"exit":${jsonOfExit(exit)}` : ""}}`
   )
-  return `{"part":{"answers":[${texts}],"isComplete":${isComplete}},${JSON.stringify(rest).slice(1)}`
+  return `{"part":{"answers":[${texts}],"isComplete":${part.isComplete}},${fields}`
 }
 
 /**

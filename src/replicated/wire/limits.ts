@@ -52,5 +52,14 @@ export const maxHeadersLength = 16_384
 /** The most UTF-16 units in a frame of several messages. A longer message has a frame of its own. */
 export const maxSharedFrameLength = 131_072
 
+/**
+ * The longest frame with the answer of a read, or with the changes of one call, in bytes. Older clients close the
+ * connection at a longer one. The answer of a call is always sent, since the call has taken effect.
+ */
+export const maxAnswerBytes: number = 64 * 2 ** 20
+
+/** Where nodes may lie, the longest changes of one call, in UTF-16 units. A client holds them until a quorum agrees. */
+export const maxSignedChangesLength: number = 2 ** 25
+
 /** The fewest nodes that can outvote one that lies. */
 export const minSignatories = 4

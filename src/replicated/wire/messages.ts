@@ -218,6 +218,10 @@ export type Unknown = typeof Unknown.Type
 export const NoSession = Message.make("NoSession", { id: Count })
 export type NoSession = typeof NoSession.Type
 
+/** The rejections that programs can tell apart besides their `reason`. The error `Rejected` of a client describes each. */
+export const RejectionCode = Schema.Literals(["TooLarge"])
+export type RejectionCode = typeof RejectionCode.Type
+
 /**
  * The replica cannot understand the request: it has no such service or procedure, or the payload does not match its
  * Schema. Or the request needs the node's token, or its key belongs to another payload, or its transaction is aborted:
@@ -227,6 +231,8 @@ export const Invalid = Message.make("Invalid", {
   id: Count,
   problem: Schema.String,
   reason: Schema.optional(Schema.Literals(["Token", "KeyReused", "Aborted", "Refused"])),
+  /** A `RejectionCode`. Older clients cannot read a further `reason`, and this may be any text. */
+  code: Schema.optional(Schema.String),
 })
 export type Invalid = typeof Invalid.Type
 

@@ -17,6 +17,14 @@ export const saysNoProcedure = (problem: string): boolean => problem.includes(' 
 /** Whether data is unreadable because the key of an actor has changed. No migration mends that. */
 export const saysKeyChanged = (problem: string): boolean => problem.includes("a key can never change")
 
+/** The defect of a call whose answer is too long to be kept. Logs of commands hold it, so it must not change. */
+export const tooLongToKeep = (length: number, maxLength: number): string =>
+  `its answer is ${length} characters of JSON; at most ${maxLength} can be kept`
+
+/** Whether a call has died of that. */
+export const saysTooLongToKeep = (defect: string): boolean =>
+  /^its answer is \d+ characters of JSON; at most \d+ can be kept$/.test(defect)
+
 const deleting = "delete data that is no longer needed (synod kv delete, synod workflows purge, synod queues purge)"
 
 /** What a full node lacks, and how to make room. Errors, logs and the status all say this. */

@@ -48,7 +48,7 @@ export const sentAsProblem = <S extends Schema.Top>(body: S, status: number) =>
 /** A problem that describes an error and contains it. Clients may match its title, so a title never changes. */
 const problem = <E extends Described>(
   error: Schema.Codec<E, unknown>,
-  name: E["_tag"] | "KeyReused" | "Refused" | "NoRoom",
+  name: E["_tag"] | "KeyReused" | "Refused" | "NoRoom" | "TooLarge",
   status: number,
   title: string,
   identifier = `${name}Problem`,
@@ -91,9 +91,12 @@ export const ofRows = RowsRefused.fields.reason.literals.map(rowsRefused)
 
 const Refused = client.Rejected.check(Schema.makeFilter(({ reason }) => reason === "Refused"))
 
+const TooLarge = client.Rejected.check(Schema.makeFilter(({ code }) => code === "TooLarge"))
+
 /** The errors of all requests, from the connection between a node and the cluster. The first that matches counts. */
 export const ofCluster = [
   problem(Refused, "Refused", 400, "The cluster refuses such a request"),
+  problem(TooLarge, "TooLarge", 500, "The answer is too large"),
   problem(client.Rejected, "Rejected", 500, "Client and replicas do not fit"),
   problem(client.TokenRefused, "TokenRefused", 502, "The nodes have different tokens"),
   problem(client.Unavailable, "Unavailable", 503, "Nothing was done"),

@@ -224,3 +224,14 @@ it("a node closes the connection of a client that does not read the answer of a 
     yield* until(() => Effect.map(counted("synod_clients_refused_total", { why: "TooSlow" }), (count) => count === 1))
     expect(made).toBe(1)
   })))
+
+it("an answer beyond the room of all unread ones arrives whole, although other clients are answered meanwhile", () =>
+  run(Effect.gen(function* () {
+    const length = 100 * 2 ** 20
+    const route: DirectRoute = ({ body }) =>
+      Effect.succeed({ status: 200, headers: {}, text: "x".repeat(body.length * length) })
+    const url = (yield* serveDirectly(route)).replace("ws", "http")
+    const long = yield* Effect.promise(() => fetch(url, { method: "POST", body: "1" }))
+    yield* Effect.promise(async () => (await fetch(url)).text())
+    expect((yield* Effect.promise(() => long.arrayBuffer())).byteLength).toBe(length)
+  })))

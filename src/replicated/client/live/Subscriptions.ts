@@ -16,6 +16,7 @@ import { type Procedure, queryErrorOf } from "../calls.ts"
 import type { QueryError } from "../errors.ts"
 import { type Answer, InternalRequest, PendingRequest } from "../PendingRequest.ts"
 import { Link, type Route } from "../Route.ts"
+import type { LongWaits } from "../streams.ts"
 
 /** How many parts of rounds a node may send ahead. */
 const partsAhead = 3
@@ -45,7 +46,15 @@ export interface Query {
   shown?: string
   /** Whether the others have gone on without it, so that its answer is of an earlier moment. */
   isBehind?: boolean
+  /** How many attempts in a row have met a silent node. */
+  silencedAttempts: number
 }
+
+/** So many silent nodes in a row may be chance. After that, the query itself probably keeps each node busy. */
+const chanceSilences = 2
+
+/** The most reports of silence that one attempt sits out. They come about two seconds apart. */
+const maxPatience = 16
 
 /** One request for a query, and what its node has said since. */
 class Attempt extends PendingRequest {
@@ -58,18 +67,27 @@ class Attempt extends PendingRequest {
   id = 0
   readonly answer: (answer: Answer) => void
   override readonly lapse: () => void
-  private readonly procedure: Procedure
+  private readonly query: Query
+  private silences = 0
 
-  constructor(procedure: Procedure, answer: Attempt["answer"], lapse: () => void) {
+  constructor(query: Query, answer: Attempt["answer"], lapse: () => void) {
     super()
-    this.procedure = procedure
+    this.query = query
     this.answer = answer
     this.lapse = lapse
   }
 
   request(id: number): Request {
     this.id = id
-    return { ...this.procedure, _tag: "Query", id, consistency: "linearizable", isLive: true, isPushed: true }
+    return { ...this.query.procedure, _tag: "Query", id, consistency: "linearizable", isLive: true, isPushed: true }
+  }
+
+  /** Each attempt waits twice as long as the last. Otherwise a costly query would stall one node after another for ever. */
+  override outwaitsSilence(): boolean {
+    if (this.isAnswered) return false
+    if (this.silences++ === 0) this.query.silencedAttempts++
+    const doublings = this.query.silencedAttempts - chanceSilences
+    return doublings > 0 && this.silences <= Math.min(2 ** doublings, maxPatience)
   }
 
   override cancellation(id: number): Request | undefined {
@@ -107,9 +125,11 @@ export class Subscriptions {
   private stall: string | undefined
   private cancelStall: (() => void) | undefined
   private readonly onStall: (problem: string | undefined) => void
+  private readonly waits: LongWaits
   private readonly route: Route
 
-  constructor(route: Route, after: Timers["after"], onStall: Subscriptions["onStall"]) {
+  constructor(route: Route, after: Timers["after"], onStall: Subscriptions["onStall"], waits: LongWaits) {
+    this.waits = waits
     this.onStall = onStall
     this.route = route
     this.after = after
@@ -117,7 +137,7 @@ export class Subscriptions {
 
   /** Adds a query. If it takes the place of others, all who depend on those wait for it. */
   add(procedure: Procedure, owner: Owner, replaced: ReadonlyArray<Query>): Query {
-    const query = { procedure, owner }
+    const query = { procedure, owner, silencedAttempts: 0 }
     if (replaced.length > 0) {
       this.missing.add(query)
       for (const { queries } of this.waiters) if (replaced.some((one) => queries.has(one))) queries.add(query)
@@ -130,6 +150,7 @@ export class Subscriptions {
 
   remove(query: Query): void {
     if (!this.all.delete(query)) return
+    this.waits.end(query)
     this.withdraw(query)
     this.queued.delete(query)
     this.missing.delete(query)
@@ -159,10 +180,15 @@ export class Subscriptions {
       if (this.asked >= knobs.maxAskedQueries) return
       this.queued.delete(query)
       this.asked++
-      query.attempt = new Attempt(query.procedure, (answer) => this.take(query, answer), () => this.askAgain([query]))
+      query.attempt = new Attempt(query, (answer) => this.take(query, answer), () => this.askAgain([query]))
       query.attempt.barriers = this.barriers
+      this.waits.begin(query, () => this.describe(query))
       this.route.ask(query.attempt)
     }
+  }
+
+  private describe({ procedure: { procedure, service } }: Query) {
+    return { name: `the live query ${service}.${procedure}`, problem: this.route.problem }
   }
 
   private noteStall(): void {
@@ -209,6 +235,8 @@ export class Subscriptions {
     const link = attempt.at?.link
     attempt.isAnswered = true
     this.asked--
+    query.silencedAttempts = 0
+    this.waits.end(query)
     this.endStall()
     const isMember = isPushed === true && link instanceof Link
     if (isMember) {

@@ -5,7 +5,7 @@
  */
 import type { NodeId } from "../../../model/NodeId.ts"
 import { decodeResponses } from "../../wire/frames.ts"
-import { Changed, type Response, Unavailable, Unwatch, Watch, Watching } from "../../wire/messages.ts"
+import { Changed, type Invalid, type Response, Unavailable, Unwatch, Watch, Watching } from "../../wire/messages.ts"
 import { statements } from "../../wire/signed.ts"
 import { quorumOf, type Signatories } from "../../wire/Signatories.ts"
 import { maxUnconfirmedLength } from "../limits.ts"
@@ -27,6 +27,8 @@ export class Subscription {
   private readonly polls = new Map<Link, () => void>()
   /** The links whose nodes have ended the watch. */
   private readonly ended = new Set<Link>()
+  /** What the nodes have said that have ended it at changes that are too large. */
+  private readonly rejections = new Map<NodeId, string>()
   private isClosed = false
   private readonly with: Dependencies
 
@@ -67,12 +69,30 @@ export class Subscription {
     const goesOn = typeof responses !== "string" &&
       responses.every((one) => (one._tag === "Changed" || one._tag === "Watching") && this.tally.note(node, one))
     for (const response of this.tally.take()) if (!this.isClosed) this.with.respond(response)
-    if (!goesOn) this.drop(link)
+    if (goesOn) return
+    const last = typeof responses === "string" ? undefined : responses.at(-1)
+    if (last?._tag === "Invalid" && last.code === "TooLarge") this.noteTooLarge(link, node, last)
+    else this.drop(link)
+  }
+
+  /** It takes a quorum, so that the changes before those have been confirmed. */
+  private noteTooLarge(link: Link, node: NodeId, rejection: Invalid): void {
+    this.polls.get(link)?.()
+    this.rejections.set(node, rejection.problem)
+    const alike = [...this.rejections.values()].filter((problem) => problem === rejection.problem)
+    if (alike.length < quorumOf(this.with.signatories) || this.isClosed) return this.restartIfTooFew()
+    this.with.respond({ ...rejection, id: this.watch.id })
   }
 
   private drop(link: Link): void {
     this.polls.get(link)?.()
-    if (this.ended.add(link).size <= this.with.signatories.faulty || this.isClosed) return
+    this.ended.add(link)
+    this.restartIfTooFew()
+  }
+
+  private restartIfTooFew(): void {
+    const { ended, isClosed, rejections } = this
+    if (isClosed || ended.size === 0 || ended.size + rejections.size <= this.with.signatories.faulty) return
     this.with.respond(Unavailable({ id: this.watch.id, why: "too many nodes have ended the watch" }))
   }
 }

@@ -14,6 +14,7 @@ import { Invalid, type Request, type Response, Unknown, type Watch } from "../..
 import { type Bundle, fits, noResponses, safeLength, statements, Submit } from "../../wire/signed.ts"
 import { quorumOf, type Signatories } from "../../wire/Signatories.ts"
 import { isLast } from "../../wire/watches.ts"
+import { longAnswerLength } from "../limits.ts"
 import type { Link } from "../Route.ts"
 import type { Listener, Transport } from "../Transport.ts"
 import { type LinksObserver, openRefusing, otherKeys, type QuorumDependencies, ReplicaLinks } from "./ReplicaLinks.ts"
@@ -325,6 +326,11 @@ class Votes {
   /** Why no answer can be believed. */
   get problem(): string {
     const nodes = [...this.texts.keys()].sort().join(", ")
+    const length = Math.max(0, ...this.texts.values().map(({ length }) => length))
+    if (length >= longAnswerLength && !this.differ) {
+      return `${this.quorum} nodes must deliver an answer within ${bundleTimeoutMs} ms, and only ${nodes} did. It has ` +
+        `${length} characters: return less, or read it in pages`
+    }
     return this.differ
       ? `the answers of ${nodes} differ. Is the handler deterministic? It must not use Date.now, Math.random or other ` +
         "outside state, and all nodes must run the same code"

@@ -317,7 +317,7 @@ export class Attempt implements Enclosing {
     return Effect.match(Participant.anew(participant.client), {
       onSuccess: ({ cluster }) =>
         cluster.id === participant.cluster.id
-          ? new Rejected({ service, procedure, problem: error.problem })
+          ? new Rejected({ service, procedure, problem: error.problem, ...error.code && { code: error.code } })
           : new Again(error.problem),
       onFailure: stopOf,
     })

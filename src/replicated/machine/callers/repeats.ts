@@ -101,20 +101,20 @@ export const recognise = (machine: Machine, call: Call): Call | Answer => {
   return { ...call, keys }
 }
 
-const isOnlyAtLeader = ({ services }: Machine, { service }: Call): boolean =>
+/** Whether the log holds write sets, so that no other node evaluates a call. */
+export const isOnlyAtLeader = ({ services }: Machine, { service }: Call): boolean =>
   services.get(service)?.state instanceof StoredState
 
-/** Does that if only this node evaluates the call. It knows all earlier calls only then. */
+/** Recognises a call in a log of write sets. A new leader knows all earlier calls only once it evaluates it. */
 export const recogniseAtLeader = (machine: Machine, call: Call): Call | Answer => {
   if (call.keys === undefined && call.provided === undefined) return call
   return isOnlyAtLeader(machine, call) ? recognise(machine, call) : call
 }
 
 /** The further keys by which a leader with an older version of Synod finds the answer to these keys of a call. */
-export const aliasesOf = (machine: Machine, call: Call, keys: ReadonlyArray<Key>): Array<Key> => {
-  const { idempotencyCache, nowMs } = machine
+export const aliasesOf = ({ idempotencyCache, nowMs }: Machine, call: Call, keys: ReadonlyArray<Key>): Array<Key> => {
   const names = call[naming]
-  if (names === undefined || !isOnlyAtLeader(machine, call)) return []
+  if (names === undefined) return []
   return keys.flatMap(({ caller: _, ...key }, at) =>
     names.atOlderMembers.map((values) => ({ ...key, name: names.of(values, at), isAlias: true }))
       .filter((alias) => alias.name !== key.name && !idempotencyCache.hasName(alias.name, nowMs))

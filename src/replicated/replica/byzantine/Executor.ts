@@ -8,6 +8,7 @@ import { Exit, type Schema } from "effect"
 import { violated } from "../../../internal/invariant.ts"
 import type { Answer, Batch, Entry } from "../../machine/Batch.ts"
 import { UnsupportedEntry } from "../../machine/UnsupportedEntry.ts"
+import { answerTooLarge, encodeWithinLimit } from "../../wire/answers.ts"
 import * as messages from "../../wire/messages.ts"
 import type { Core } from "../core.ts"
 import { maxReadLength } from "../limits.ts"
@@ -67,7 +68,8 @@ export class Executor {
       }
       if (step._tag === "Refused") return JSON.stringify(step.response)
       if (room <= 0) return JSON.stringify(messages.Unavailable({ id: step.id, why: "too much is read at once" }))
-      const text = JSON.stringify(step._tag === "Query" ? this.query(step, seed ^ index) : this.positionOf(step))
+      const response = step._tag === "Query" ? this.query(step, seed ^ index) : this.positionOf(step)
+      const text = encodeWithinLimit(response) ?? JSON.stringify(answerTooLarge(step.id))
       room -= step._tag === "Query" ? text.length : watchLength
       return text
     })

@@ -5,8 +5,10 @@
  * @module
  */
 import type { ChangeHistory } from "../../machine/Changes.ts"
+import { changesTooLarge } from "../../wire/answers.ts"
 import type { Connection } from "../../wire/Connection.ts"
-import { maxAheadMs, maxSharedFrameLength } from "../../wire/limits.ts"
+import { isFarTooLong } from "../../wire/frames.ts"
+import { maxAheadMs, maxSharedFrameLength, maxSignedChangesLength } from "../../wire/limits.ts"
 import * as messages from "../../wire/messages.ts"
 import { Attested, noResponses, type Relay, safeLength, statements, type Submit } from "../../wire/signed.ts"
 import { isLast } from "../../wire/watches.ts"
@@ -313,7 +315,11 @@ class SignedWatch {
   }
 
   private add(response: messages.Response): void {
-    const text = JSON.stringify(response)
+    const isHopeless = response._tag === "Changed" && isFarTooLong(response.changes)
+    const text = isHopeless ? undefined : JSON.stringify(response)
+    if (text === undefined || text.length > maxSignedChangesLength) {
+      return this.add(changesTooLarge(response.id, `${maxSignedChangesLength} characters`))
+    }
     this.length += text.length
     if (this.texts.push(text) === 1) this.with.soon(() => this.flush(true))
     if (isLast(response) || this.length >= maxSharedFrameLength) this.flush(!isLast(response))
