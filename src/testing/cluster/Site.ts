@@ -48,7 +48,7 @@ import { SqliteDisk } from "../../storage/sqlite/serve.ts"
 import { NodeDown } from "../simulation/Cluster.ts"
 import { Gate } from "../simulation/Hardware.ts"
 import { Cluster } from "../simulation/mod.ts"
-import { OwnProcessor } from "../simulation/Processor.ts"
+import { OwnProcessor, type RunCost } from "../simulation/Processor.ts"
 import * as SimulatedKeys from "./keys.ts"
 import * as Peers from "./peers.ts"
 import type { Outcome, PeerPort, PortRegistry } from "./peers.ts"
@@ -160,6 +160,8 @@ export interface Program
   readonly references: Context.Context<never>
   /** Whether the node queues its reads and runs handlers under time limits, as a real one does. Default: false. */
   readonly timeLimits?: boolean
+  /** The time that those handlers take. Default: only what they pass to `busyFor`. */
+  readonly runCost?: RunCost | undefined
   /** Stands between the node and its handshakes. */
   readonly admission?: (own: Admission) => Admission
 }
@@ -223,13 +225,14 @@ const withTimeLimits = ({ after }: Timers, { processor }: Gate): Timers => ({
 /** Runs the server until it fails. It starts an empty disk as the manual says. */
 const serve = Effect.fnUntraced(
   function* (program: Program, host: Host, own: ProcessDisk, serves: (services: Context.Context<Services>) => void) {
-    const { admission = (same) => same, node, references, settings, timeLimits = false, ...options } = program
+    const { admission = (same) => same, node, references, runCost, settings, timeLimits = false, ...options } = program
     const { isReplaced, registry } = host
     const machine = yield* Effect.context<Network>()
     const [wire, gate] = [Context.get(machine, Network), Context.get(machine, Scheduler.Scheduler)]
     invariant(gate instanceof Gate, "a process runs on simulated hardware")
     const reach = untilCrash(host.reach, gate)
     const timers = Context.get(machine, Timers)
+    gate.processor.runCost = runCost
     const { disk, isEmpty } = yield* own.mounted
     const kind: Settings["disk"] = !isEmpty || settings.join !== undefined
       ? "existing"

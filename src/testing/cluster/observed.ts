@@ -57,7 +57,10 @@ export const observed = (Base: typeof StateMachine, observer: Observer): typeof 
       evaluator.evaluate = (batch, pace) =>
         during(batch, (defects) => {
           const evaluation = evaluate(batch, pace)
-          byId.set(idOf(batch), { batch, answers: evaluation.answers, late: evaluation.late, defects })
+          const { answers, late } = evaluation
+          // A leader that runs out of time leaves the later entries for its next batch.
+          const taken = { ...batch, entries: batch.entries.slice(0, answers.length) }
+          byId.set(idOf(batch), { batch: taken, answers, late, defects })
           return evaluation
         })
       return evaluator

@@ -262,13 +262,12 @@ const assemble = (parts: Parts): Hardware => {
       gate.crash()
     },
     surroundings: (gate) => {
-      const read = (which: "monotonicMs" | "wallMs") => () => {
-        gate.processor.throwIfStopped()
-        return clock[which]
-      }
       const own = VirtualClock.make({
-        monotonicMs: read("monotonicMs"),
-        wallMs: read("wallMs"),
+        monotonicMs: () => {
+          gate.processor.settle()
+          return clock.monotonicMs
+        },
+        wallMs: () => clock.wallMs,
         readyAfter: (delayMs, task) => clock.after(delayMs, () => gate.scheduleTask(task, 0)),
       })
       return Context.make(Scheduler.Scheduler, gate).pipe(

@@ -1,5 +1,5 @@
 /**
- * The processor of a simulated node. Code takes no virtual time, unless it calls `busyFor`.
+ * The processor of a simulated node. Code takes no virtual time, unless it calls `busyFor` or has a `RunCost`.
  *
  * Code cannot be left half way, to let the world move on. So the node's clocks run ahead at once, and the node then stands
  * still until the world has caught up. What it sends meanwhile leaves at the time that its own clock has shown.
@@ -20,6 +20,12 @@ export interface Surroundings {
   readonly after: Timers["after"]
 }
 
+/**
+ * Draws the time that code under a time limit has taken since it last read the clock. That is a run of a handler, as a rule.
+ * `aheadMs` is the time that the node has been busy without a break.
+ */
+export type RunCost = (aheadMs: number) => number
+
 /** The processor of the node to which a fiber belongs. */
 export const OwnProcessor: Context.Reference<Processor | undefined> = Context.Reference<Processor | undefined>(
   "synod/simulation/OwnProcessor",
@@ -35,6 +41,7 @@ const stopped = () => new Error("the simulated processor has stopped this code")
 
 /** The processor of a node, from one start to its next crash. */
 export class Processor {
+  runCost: RunCost | undefined
   readonly #world: Surroundings
   readonly #onIdle: () => void
   /** A busy processor is ahead of the world. One that hangs runs code without an end, and without a time limit. */
@@ -84,7 +91,7 @@ export class Processor {
 
   /** Takes this much time. Throws if the code is stopped first, or would never go on. */
   spend(ms: number): void {
-    this.throwIfStopped()
+    if (this.#isStopped) throw stopped()
     if (this.#state === "crashed" || ms === 0) return
     const endMs = this.nowMs + ms
     this.#isStopped = endMs > this.#deadlineMs
@@ -92,9 +99,12 @@ export class Processor {
     if (this.#isStopped || endMs === Infinity) throw stopped()
   }
 
-  /** Code can catch a simulated stop, unlike a real one. So the node's clocks call this, until `within` has returned. */
-  throwIfStopped(): void {
-    if (this.#isStopped) throw stopped()
+  /**
+   * Takes the time of the latest run, before the node reads its monotonic clock. Code can catch a simulated stop, unlike a real
+   * one. So this throws it again, until `within` has returned.
+   */
+  settle(): void {
+    this.spend(this.#deadlineMs < Infinity ? this.runCost?.(this.aheadMs) ?? 0 : 0)
   }
 
   /** Returns the result of a function, or nothing if it has spent more than the limit. Then only the limit is spent. */
@@ -105,7 +115,7 @@ export class Processor {
       this.#deadlineMs = Math.min(outerMs, ownMs)
       try {
         const result = this.run(run)
-        this.throwIfStopped()
+        this.settle()
         return Option.some(result)
       } catch (error) {
         if (!this.#isStopped || outerMs <= ownMs) throw error

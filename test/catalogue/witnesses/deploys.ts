@@ -14,7 +14,7 @@ export interface DeployScript {
 /** A script on the depot. Nothing is deployed before the restart that ends the day. */
 export const onDeploys = ({ nodes, steps }: DeployScript, bug: Bug = {}): Witness => () => {
   const stock = { count: 12, padding: 0 }
-  const config = { ...quiet(nodes), stock, deployEveryMs: neverMs, maxLength: null, slowBatches: 0 }
+  const config = { ...quiet(nodes), stock, deployEveryMs: neverMs, maxLength: null }
   return scripted(setupOfDeploys(config, multiPaxos, bug), steps)
 }
 

@@ -64,7 +64,7 @@ it.effect("a day blames no handler for a failure that it has planted in the stor
     compactAfterLength: 1_000_000,
     rowFailures: 0.02,
   }
-  const depot = { stock: { count: 12, padding: 0 }, deployEveryMs: neverMs, maxLength: null, slowBatches: 0 }
+  const depot = { stock: { count: 12, padding: 0 }, deployEveryMs: neverMs, maxLength: null }
   const day = () => scripted(setupOfDeploys({ ...onFailingStore, ...depot }, multiPaxos, {}), () => Effect.sleep(6000))
   return Effect.map(
     Effect.provideService(testify(deploys(), day), Knobs, { maxCachedLength: 4, maxScanRows: 1 }),

@@ -3,10 +3,9 @@
  *
  * @module
  */
-import { Deferred, Effect, Fiber, Option, Random } from "effect"
+import { Deferred, Effect, Fiber, Random } from "effect"
 import { knobs } from "../../../internal/knobs.ts"
 import { checkOptions } from "../../../internal/options.ts"
-import type { Timers } from "../../../internal/time/Timers.ts"
 import * as JsonLength from "../../../model/JsonLength.ts"
 import type { NodeId } from "../../../model/NodeId.ts"
 import type { Rows } from "../../../model/table/Rows.ts"
@@ -167,8 +166,6 @@ export interface RolloutConfig extends DeploymentConfig {
   readonly deployEveryMs: number
   /** The longest command that the log takes; `null` for the protocol's own limit. */
   readonly maxLength: number | null
-  /** The likelihood that a batch runs out of time, so that its leader asks for a hold. */
-  readonly slowBatches: number
   /** The share of operations that are transactions, besides the usual ones. */
   readonly transactions?: number
 }
@@ -193,7 +190,6 @@ const drawConfig: (protocol: LogProtocol) => Effect.Effect<RolloutConfig> = Effe
     mishaps: yield* oneOf(0, 0.03, 0.1, 0.25),
     deployEveryMs: yield* bySize(oneOf(3000, 6000, 12_000), oneOf(700, 1500, 3000)),
     maxLength: stock === small ? yield* oneOf(null, null, 500) : null,
-    slowBatches: yield* oneOf(0, 0, 0, 0.02),
     ...(yield* IsSmallDay) && { transactions: yield* oneOf(0, 0.2, 0.6) },
   }
 })
@@ -205,10 +201,6 @@ const limitedTo = (maxLength: number | null): Software["log"] => (log) => ({
       ? Effect.fail(new CommandTooLong({ length: JsonLength.of(command), maxLength }))
       : log.propose(command),
 })
-
-/** Virtual time stands still during a batch. Here a slow one counts as a second, which is too long without a hold. */
-const slowIf = (isSlow: () => boolean): NonNullable<Timers["within"]> => (limitMs, run) =>
-  Option.filter(Option.some(run()), () => limitMs > 1000 || !isSlow())
 
 /** Each client begins a few operations shortly after one another, so that several batches are under way. */
 const loadOf = (clients: DepotClients, config: RolloutConfig, stage: Stage, deployment: Deployment): Node.Load => {
@@ -257,14 +249,13 @@ const start = Effect.fnUntraced(function* (config: RolloutConfig, protocol: LogP
     new Rollouts(),
     new DepotClients(config.stock, { reached, violated }),
   ]
-  const [nodes, random, calm] = [machinesOf(config), yield* Random.Random, yield* Deferred.make<void>()]
-  const isSlow = () => !Deferred.isDoneUnsafe(calm) && random.nextDoubleUnsafe() < config.slowBatches
+  const nodes = machinesOf(config)
+  const calm = yield* Deferred.make<void>()
   const software: Software = {
     protocol,
     services: [depot(0)],
     tampering: undefined,
     log: limitedTo(config.maxLength),
-    ...config.slowBatches > 0 && { within: slowIf(isSlow) },
     servicesAt: (node) => [depot(fleet.versionOf(node))],
     machine: counting(bug.machine ?? StateMachine, stage, noting(fleet, config, stage)),
   }

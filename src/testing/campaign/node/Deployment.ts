@@ -3,10 +3,9 @@
  *
  * @module
  */
-import { Context, Deferred, Effect, FiberSet, Layer, Metric, Option, Predicate, Schema, type Scope } from "effect"
+import { Context, Deferred, Effect, FiberSet, Layer, Metric, Predicate, Schema, type Scope } from "effect"
 import { memoize } from "effect/Function"
 import { Rpc, RpcGroup } from "effect/rpc"
-import { Timers } from "../../../internal/time/Timers.ts"
 import type { NodeId } from "../../../model/NodeId.ts"
 import type { TraceEvent } from "../../../model/Trace.ts"
 import * as View from "../../../model/View.ts"
@@ -37,6 +36,7 @@ import { calm } from "../chance.ts"
 import { LogChecker } from "../log/Checker.ts"
 import { lease } from "../log/config.ts"
 import { Traffic } from "../log/Traffic.ts"
+import type { RunCosts } from "../RunCosts.ts"
 import type { Route } from "../services/Workload.ts"
 import type { Stage, Tampering } from "../Subject.ts"
 import { isEmpty, plantedDefect, watchedCluster, type Watcher } from "../watchedCluster.ts"
@@ -161,8 +161,8 @@ export interface Software {
   readonly services: Services
   /** The services of a node that starts now, if the nodes run different versions. */
   readonly servicesAt?: (node: NodeId) => Services
-  /** Limits the time of a batch. Default: no limit. */
-  readonly within?: NonNullable<Timers["within"]>
+  /** The time that handlers take. Default: none. */
+  readonly costs?: RunCosts
   readonly machine: typeof StateMachine
   /** The protocol with which the cluster starts. */
   readonly protocol: LogProtocol
@@ -209,18 +209,6 @@ const announcing = (software: Software): (own: Admission) => Admission => {
   return (own) => ({ ...own, introduce: (peer) => Effect.map(own.introduce(peer), (told) => ({ ...told, catalog })) })
 }
 
-/** Only with timers like a real host's does a replica queue its reads, and run handlers under time limits. */
-const timersOf = ({ within }: Software): Layer.Layer<never> =>
-  Layer.effect(
-    Timers,
-    Effect.map(Timers, ({ after }): Timers =>
-      within ? { after, within } : {
-        after,
-        within: (_, run) => Option.some(run()),
-        soon: (task) => after(0, task),
-      }),
-  )
-
 const partsOf = (software: Software, { keptChanges, pace, sessionTimeToLiveMs }: DeploymentConfig): ServeParts => ({
   protocols: () => pace === "tight" ? allTightened(protocolsOf(software)) : protocolsOf(software),
   replica: (options) =>
@@ -231,7 +219,7 @@ const partsOf = (software: Software, { keptChanges, pace, sessionTimeToLiveMs }:
         limits: { sessionTimeToLiveMs, ...keptChanges !== undefined && { historyCalls: keptChanges } },
       }),
       Layer.effect(ReplicatedLog, Effect.map(ReplicatedLog, software.log)),
-    ).pipe(Layer.provide(timersOf(software))),
+    ),
 })
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -282,7 +270,9 @@ class Inventory {
     )
     const { protocol } = software
     const fixed = hasFixedMembers(protocol) && { protocols: [pace === "tight" ? tightened(protocol) : protocol] }
-    return this.installed.get(node)?.({ ...fixed, node, settings, references, admission: announcing(software) })
+    const timing = { timeLimits: true, runCost: software.costs?.on(servicesOf(software)) }
+    const admission = announcing(software)
+    return this.installed.get(node)?.({ ...fixed, ...timing, node, settings, references, admission })
   }
 }
 

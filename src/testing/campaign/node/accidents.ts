@@ -174,7 +174,7 @@ const withoutNewerCalls = (replica: RunningReplica): RunningReplica => ({
 const wrapping = (wrap: (own: RunningReplica) => RunningReplica) => Layer.effect(Replica, Effect.map(Replica, wrap))
 
 /** Runs a node of the last release. */
-export const lastRelease = (stage: Stage): Installation => ({ node, references, settings }) => {
+export const lastRelease = (stage: Stage): Installation => ({ node, references, runCost, settings }) => {
   const parts = Context.get(references, ServeParts)
   const replica: ServeParts["replica"] = ({ host: _, others: __, ...options }) =>
     Layer.provide(
@@ -184,6 +184,8 @@ export const lastRelease = (stage: Stage): Installation => ({ node, references, 
   return {
     node,
     settings,
+    timeLimits: true,
+    runCost,
     references: Context.add(references, ServeParts, { ...parts, replica }),
     admission: ({ introduce, meet }) => ({
       introduce: (peer) => Effect.map(introduce(peer), asReleased),

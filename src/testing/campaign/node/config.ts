@@ -12,6 +12,7 @@ import { problemWithFounders } from "../../../serve/protocols.ts"
 import { bySize, IsSmallDay, oneOf, pick } from "../chance.ts"
 import { drawResignEveryMs } from "../log/cluster.ts"
 import { drawLogConfig, type LogConfig } from "../log/config.ts"
+import { drawSlowRuns } from "../RunCosts.ts"
 import { neededOf, spareOf } from "../sizes.ts"
 import type { Setup } from "../Subject.ts"
 
@@ -82,6 +83,8 @@ export interface DeploymentConfig extends Pick<LogConfig, OfLog | "canLoseDisks"
   readonly mishaps?: number
   /** The likelihood that a use of the store of rows fails while faults strike. Such stores also refuse copied files. */
   readonly rowFailures?: number
+  /** The likelihood that a run of a handler is slow while faults strike. Without it, no run takes any time. */
+  readonly slowRuns?: number
   /** Whether faults and calls begin once the cluster has all its members, or as soon as its machines start. */
   readonly founding: "calm" | "under faults"
 }
@@ -233,6 +236,7 @@ export const drawDeploymentConfig: (protocol: LogProtocol) => Effect.Effect<Depl
       accident: work === "accident" ? yield* drawAccident(protocol, nodes) : null,
       founding: "calm",
       ...(yield* IsSmallDay) && (yield* drawSmallLimits),
+      slowRuns: yield* drawSlowRuns,
     }
     const isEarly = bySize(oneOf(true, false, false), Effect.map(Random.next, (drawn) => drawn < 1 / 10))
     if (work === "accident") return config

@@ -19,6 +19,7 @@ import { oneOf, pick } from "../chance.ts"
 import { logFaultSituations } from "../claims.ts"
 import { areKnobsLowered } from "../knobs.ts"
 import { startHandovers } from "../log/cluster.ts"
+import { RunCosts } from "../RunCosts.ts"
 import type { Situations } from "../Situations.ts"
 import type { Stage, Trial } from "../Subject.ts"
 import { happen, lastRelease } from "./accidents.ts"
@@ -209,14 +210,15 @@ export const start = Effect.fnUntraced(function* (
   const initial = config.accident?.kind === "last release" ? lastRelease(stage) : usualProgram
   let faultLikelihood = config.mishaps ?? 0
   const log: Software["log"] = (own) => software.log(withLogFaults(own, () => faultLikelihood, stage.situations))
-  const deployment = yield* deploy(config, { ...software, log }, stage, initial)
+  const dice = new Dice(yield* Random.Random)
+  const costs = config.slowRuns === undefined ? undefined : new RunCosts(dice, config.slowRuns)
+  const deployment = yield* deploy(config, { ...software, log, ...costs && { costs } }, stage, initial)
   const { members, site } = deployment
   const operator = new Operator(deployment, config, stage)
   const recovery = new Recovery(operator)
   const founding = yield* Effect.forkScoped(found(operator))
   const setUp = yield* Effect.cached(Effect.andThen(Fiber.join(founding), grow(operator, initial)))
   if (config.founding === "calm") yield* setUp
-  const dice = new Dice(yield* Random.Random)
   failRows(operator, dice)
   const front = config.balancer ? behindBalancer(deployment, config.balancer === "hides the nodes", dice) : deployment
   const load = loadOf(config.clientLinks ? yield* overLinks(operator, config.clientLinks) : front)
@@ -234,6 +236,7 @@ export const start = Effect.fnUntraced(function* (
   // Calls and elections repair what a recovery has left undone. So a day with quiet periods ends in one.
   const recover = yield* Effect.cached(Effect.gen(function* () {
     faultLikelihood = 0
+    costs?.calmDown()
     const isQuiet = config.rhythm.quietMs > 0
     if (isQuiet) yield* stopLoad
     // A new leader sends its own snapshot from the start. In tiny parts, none would arrive between two handovers.

@@ -22,6 +22,7 @@ import { bySize, calm, drawDutyCycle, oneOf, pick } from "../chance.ts"
 import { ignoringUndeclared } from "../claims.ts"
 import { drawResignEveryMs, startHandovers } from "../log/cluster.ts"
 import { FaultyTransport } from "../node/transports.ts"
+import { drawSlowRuns, RunCosts } from "../RunCosts.ts"
 import { ChosenProtocol, loadOf, workloadOf } from "../services/subject.ts"
 import { ProgramUnderTest, type Suite, suiteOf } from "../services/Suite.ts"
 import { Clients, type Route, timeoutMs } from "../services/Workload.ts"
@@ -56,6 +57,7 @@ const drawConfig = (protocol: LogProtocol) =>
     linkFaultScale: oneOf(1 / 8, 1 / 4, 1),
     resignEveryMs: drawResignEveryMs,
     snapshotBytes: oneOf(20_000, 1_000_000, 1_000_000),
+    slowRuns: drawSlowRuns,
   })
 
 type Config = Effect.Success<ReturnType<typeof drawConfig>>
@@ -74,6 +76,8 @@ const drainMs = 240_000
 const deploy = Effect.fnUntraced(function* ({ config, protocol, suite }: Day, judge: Judge, stage: Stage) {
   const [dice, faultsEnded] = [new Dice(yield* Random.Random), yield* Latch.make()]
   const [fork, sites] = [yield* FiberSet.makeRuntime<never>(), new Array<Site.Site>()]
+  const costs = new RunCosts(dice, config.slowRuns)
+  fork(Effect.map(faultsEnded.await, () => costs.calmDown()))
   /** The target of a split, at each step that is to meet a rush. */
   const rushed = yield* PubSub.unbounded<Site.Site>()
   const reachFrom = Effect.fnUntraced(function* (from: string) {
@@ -118,7 +122,7 @@ const deploy = Effect.fnUntraced(function* ({ config, protocol, suite }: Day, ju
       nodes,
       links: calm,
       syncTime: config.syncMs,
-      programOf: (node) => ({ ...program, node }),
+      programOf: (node) => ({ ...program, node, timeLimits: true, runCost: costs.on(suite.deployed) }),
       elsewhere: yield* reachFrom(`partition ${partition}`),
       onFailure: (node, { error, hasDiskFailed }) =>
         Effect.sync(() => hasDiskFailed ? undefined : stage.violated(`${node} stopped: ${error.message}`)),
