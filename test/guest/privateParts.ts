@@ -1,6 +1,7 @@
 /** A check for each private part of Effect and Deno that Synod uses. They need no test runner, so any Effect can run them. */
 import assert from "node:assert/strict"
 import { AsyncLocalStorage, AsyncResource, executionAsyncResource } from "node:async_hooks"
+import { runInNewContext } from "node:vm"
 import {
   Cause,
   Context,
@@ -20,6 +21,7 @@ import {
 import { PersistedQueue } from "effect/persistence"
 import { Rpc, RpcClient, RpcMiddleware } from "effect/rpc"
 import { keepsSuspensions, releaseSuspensions } from "../../src/internal/private/deno.ts"
+import { makeCatchStop } from "../../src/internal/private/denoStops.ts"
 import * as Private from "../../src/internal/private/effect.ts"
 import { within } from "../../src/internal/time/timeLimit.ts"
 import { nameOf } from "../../src/model/storable/collections.ts"
@@ -177,6 +179,17 @@ export const privateParts: Record<string, () => unknown> = {
   "Effect: the pairs that Equal is comparing, after a stop": () => {
     const other = { part: 2 }
     assert(!Equal.equals(stoppedIn((value) => Equal.equals(value, other)), other))
+  },
+  "Deno: a deserializer that catches a stop": () => {
+    const catchStop = makeCatchStop((run) => runInNewContext("run()", { run }))
+    assert(catchStop !== undefined)
+    let hasGoneOn = false
+    stopIn((hang) => {
+      hasGoneOn = false
+      catchStop(hang)
+      hasGoneOn = true
+    })
+    assert(hasGoneOn)
   },
   "Deno: the variables of the asynchronous context": async () => {
     assert(keepsSuspensions)

@@ -1,5 +1,5 @@
 /**
- * The one part of Deno that Synod uses although Deno does not promise it: the variables of the asynchronous context.
+ * A part of Deno that Synod uses although Deno does not promise it: the variables of the asynchronous context.
  *
  * @module
  */

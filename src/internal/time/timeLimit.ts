@@ -9,38 +9,13 @@
  * @module
  */
 import { Option, Predicate, Result } from "effect"
-import { builtin, hasBuiltins } from "../builtin.ts"
-import { memoizeLast, once } from "../memoize.ts"
+import { hasBuiltins } from "../builtin.ts"
+import { memoizeLast } from "../memoize.ts"
 import { markGlobals } from "../private/effect.ts"
+import { watch } from "./watchdog.ts"
 
 /** The stop comes this long after the limit. */
 export const graceMs = 10
-
-/** How long to wait for a stop. It may have come already, if native code has turned it into an error, and a leader must not stall. */
-const maxWaitMs = 50
-
-/**
- * Only a script can have a timeout. This one calls whatever function its context holds.
- *
- * If a script ends just as its timeout does, Deno 2.9.6 stops the code after it, and so ends the process. So a function that ends
- * after its limit waits for the stop, and one that ends in time has `graceMs` to get out.
- */
-const caller = once(() => {
-  const { createContext, Script } = builtin("node:vm")
-  const [script, holder] = [new Script("holder.run()"), { run: () => {} }]
-  const [context, neverSet] = [createContext({ holder }), new Int32Array(new SharedArrayBuffer(4))]
-  return (run: () => void, limitMs: number): void => {
-    const untilMs = performance.now() + limitMs
-    holder.run = () => {
-      try {
-        run()
-      } finally {
-        if (performance.now() > untilMs) Atomics.wait(neverSet, 0, 0, maxWaitMs)
-      }
-    }
-    script.runInContext(context, { timeout: Math.min(Math.ceil(limitMs + graceMs), 2 ** 31 - 1), displayErrors: false })
-  }
-})
 
 /** A task of `safely` has at least this long to end. A longer time would let more of them pile up. */
 const marginOf = (limitMs: number): number => Math.min(Math.max(limitMs / 2, 50), 250)
@@ -84,26 +59,22 @@ const safeConsoleOf = memoizeLast((own: Console) =>
 
 const attempt = <A>(limitMs: number, run: () => A): Option.Option<A> => {
   const resetGlobals = markGlobals(globalThis)
-  const untilMs = performance.now() + limitMs
+  const stopMs = performance.now() + limitMs + graceMs
   const { console } = globalThis
-  let result = Option.none<A>()
-  const keep = (value: A) => {
-    // After that, native code may have turned the stop into an error that the function has caught.
-    if (performance.now() < untilMs + graceMs) result = Option.some(value)
-  }
+  let ended: Result.Result<A, unknown> | undefined
   try {
     Reflect.set(globalThis, "console", safeConsoleOf(console))
-    caller()(() => keep(run()), limitMs)
-  } catch (error) {
-    if (!Predicate.hasProperty(error, "code") || error.code !== "ERR_SCRIPT_EXECUTION_TIMEOUT") throw error
+    ended = watch(run, limitMs + graceMs)
   } finally {
     Reflect.set(globalThis, "console", console)
   }
-  if (Option.isNone(result)) resetGlobals()
-  return result
+  // After that time, native code may have turned the stop into an error, and the function may have caught it.
+  if (ended !== undefined && performance.now() < stopMs) return Option.some(Result.getOrThrow(ended))
+  resetGlobals()
+  return Option.none()
 }
 
-/** Returns the result of a function, or nothing if its time was up. Each call starts a thread. In a web page there is no limit. */
+/** Returns the result of a function, or nothing if its time was up. Each call wakes a thread. In a web page there is no limit. */
 export const within = <A>(limitMs: number, run: () => A): Option.Option<A> => {
   if (!hasBuiltins) return Option.some(run())
   const nearMs = performance.now() + limitMs - marginOf(limitMs)

@@ -1,8 +1,12 @@
 /** What a stop leaves of the process. */
+import { spawnSync } from "node:child_process"
 import { Console } from "node:console"
+import process from "node:process"
 import { Writable } from "node:stream"
+import { fileURLToPath } from "node:url"
 import { describe, expect, it } from "@effect/vitest"
 import { Effect, Option } from "effect"
+import { argumentsFor } from "../../../src/internal/program.ts"
 import { graceMs, safely, within } from "../../../src/internal/time/timeLimit.ts"
 
 const forever = (): never => {
@@ -16,6 +20,21 @@ const spin = (ms: number) => {
 it("a function that ends just as its stop comes does not take the process with it", () => {
   const results = Array.from({ length: 150 }, (_, at) => within(1 - graceMs, () => spin(1 + at / 750)))
   expect(results.filter(Option.isSome)).toEqual([])
+})
+
+it("neither does it if the process has had no time to notice that the stop is near", () => {
+  const program = fileURLToPath(new URL("late.ts", import.meta.url))
+  const { stderr, stdout } = spawnSync(process.execPath, argumentsFor(program), { encoding: "utf8" })
+  expect(stdout, stderr).toBe("survived\n")
+})
+
+it("a limit within another one stops only its own function, unless the outer time is up first", () => {
+  expect(within(60_000, () => within(1, forever))).toEqual(Option.some(Option.none()))
+  expect(within(1, () => within(60_000, forever))).toEqual(Option.none())
+})
+
+it("an error of the function reaches its caller", () => {
+  expect(() => within(60_000, () => JSON.parse("{"))).toThrow(SyntaxError)
 })
 
 it("a function that has caught its stop as an error has no result", () => {
