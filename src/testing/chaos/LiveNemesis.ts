@@ -51,6 +51,8 @@ const begin = (target: Target, fault: Fault.Fault): Effect.Effect<End, NotLive> 
       return fault.disk === "kept" ? on(target, fault.node).down : on(target, fault.node).diskLost
     case "Pause":
       return on(target, fault.node).paused
+    case "Starve":
+      return on(target, fault.node).starved(fault)
     case "FullDisk":
       return on(target, fault.node).diskFull(false)
     case "ReadOnlyDisk":

@@ -1,6 +1,6 @@
 /**
- * A live node: a child process that is restarted whenever it ends, and its disk. It can be killed, paused, or denied
- * writes. That takes a shell, and `prlimit` and `setpriv` from util-linux, which need no privileges.
+ * A live node: a child process that is restarted whenever it ends, and its disk. It can be killed, paused, starved, or
+ * denied writes. That takes a shell, and `prlimit` and `setpriv` from util-linux, which need no privileges.
  *
  * @module
  */
@@ -11,8 +11,11 @@ import type { Readable } from "node:stream"
 import { Deferred, Effect, Exit, Latch, Random, type Scope, Semaphore } from "effect"
 import { argumentsFor, nodeVariables, signalChild } from "../../internal/program.ts"
 import { supervise } from "../../internal/supervise.ts"
+import { Timers } from "../../internal/time/Timers.ts"
 import type { NodeId } from "../../model/NodeId.ts"
+import { Dice } from "../faults/Dice.ts"
 import { ActiveSet } from "../simulation/ActiveSet.ts"
+import { type Starvation, starve } from "../simulation/starve.ts"
 import * as Disk from "./disk.ts"
 import type { RunReporter } from "./Load.ts"
 
@@ -144,6 +147,8 @@ export interface LiveNode {
   readonly diskFull: (once: boolean) => Effect.Effect<End>
   /** Pauses the process. It continues later. */
   readonly paused: Effect.Effect<End>
+  /** Pauses and continues the process again and again. */
+  readonly starved: (starvation: Starvation) => Effect.Effect<End>
   /** Kills the process. From now on, the node starts with this command. */
   readonly restartWith: (command: ReadonlyArray<string>) => Effect.Effect<void>
 }
@@ -247,6 +252,14 @@ class SupervisedProcess {
 
   readonly paused: LiveNode["paused"] = Effect.sync(() => Effect.sync(this.#pauses.begin()))
 
+  readonly starved: LiveNode["starved"] = (starvation) =>
+    Effect.zipWith(
+      Timers,
+      Random.Random,
+      (timers, random) =>
+        Effect.sync(starve(starvation, () => this.#pauses.begin(), { timers, dice: new Dice(random) })),
+    )
+
   #hear(line: string): void {
     const { line: onLine, node, reporter } = this.#options
     if (line.trim() !== "") this.#lastLine = line.trim()
@@ -332,8 +345,13 @@ export const make: (options: Options) => Effect.Effect<LiveNode, never, Scope.Sc
   function* (options) {
     const supervised = new SupervisedProcess(options)
     const { diskFull, down, keepAlive, paused, restartWith } = supervised
+    const starvations = new Set<End>()
+    // The timers of a fault that never ends would keep this process alive.
+    yield* Effect.addFinalizer(() => Effect.all(starvations, { discard: true }))
+    const starved: LiveNode["starved"] = (starvation) =>
+      Effect.tap(supervised.starved(starvation), (end) => Effect.sync(() => starvations.add(end)))
     yield* Effect.forkScoped(keepAlive)
     const ofDisk = diskFaults(supervised, options, yield* Random.Random)
-    return { node: options.node, down, paused, diskFull, restartWith, ...ofDisk }
+    return { node: options.node, down, paused, starved, diskFull, restartWith, ...ofDisk }
   },
 )

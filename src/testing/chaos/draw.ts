@@ -9,7 +9,7 @@ import type { NodeId } from "../../model/NodeId.ts"
 import { type Claims, usual } from "../../protocols/Claims.ts"
 import { Dice } from "../faults/Dice.ts"
 import { classOf } from "../faults/Fault.ts"
-import { addLies, amongPeers, type Kind, kinds, type LyingOptions } from "../faults/Kinds.ts"
+import { addLies, amongPeers, type Kind, kinds, type LyingOptions, starving } from "../faults/Kinds.ts"
 import { Fault, type Schedule } from "../faults/mod.ts"
 import type { Cluster } from "./Addresses.ts"
 
@@ -107,7 +107,7 @@ const inPart = (fault: Fault.Fault): Fault.Fault => {
 
 /** The kinds that a live cluster can have, and that the protocol claims to tolerate. A damaged disk ends as a lost one. */
 const kindsFor = ({ bears, disksThatMayBeLost }: Claimed, nodes: number): ReadonlyArray<Kind> =>
-  kinds.filter(({ tag, takes }) =>
+  [...kinds, starving].filter(({ tag, takes }) =>
     !isNeverLive(tag) && (takes === "disk" ? disksThatMayBeLost(nodes) > 0 : bears.includes(classOf(tag)))
   ).filter(({ isLocal }) => isLocal || nodes > 1)
 

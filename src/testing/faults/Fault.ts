@@ -14,6 +14,7 @@ import { NodeId } from "../../model/NodeId.ts"
 
 const Likelihood = Schema.Finite.check(Schema.isBetween({ minimum: 0, maximum: 1 }))
 const Milliseconds = Schema.Finite.check(Schema.isGreaterThanOrEqualTo(0))
+const AtLeastOneMs = Schema.Finite.check(Schema.isGreaterThanOrEqualTo(1))
 
 const cues = [
   "changes its mode",
@@ -105,6 +106,8 @@ export const Fault = Schema.Union([
   Schema.TaggedStruct("OmitReceives", likely),
   /** The node is paused. It then continues where it stopped. */
   Schema.TaggedStruct("Pause", node),
+  /** The node is short of processor time. It is paused for up to `stopMs`, runs for up to `runMs`, and so on. */
+  Schema.TaggedStruct("Starve", { ...node, stopMs: AtLeastOneMs, runMs: AtLeastOneMs }),
   /** The node's clocks run at this rate: 2 is twice as fast as real time. */
   Schema.TaggedStruct("Drift", { ...node, rate: Schema.Finite.check(Schema.isGreaterThan(0)) }),
   /** The node's wall clock is this far ahead of real time, or behind it if negative. */
@@ -185,6 +188,7 @@ const classes: { readonly [Tag in Fault["_tag"]]: FaultClass } = {
   PauseOnCue: "timing",
   Clog: "timing",
   Pause: "timing",
+  Starve: "timing",
   Drift: "timing",
   Jump: "timing",
   SlowDisk: "timing",
@@ -273,6 +277,8 @@ export const format = (fault: Fault): string => {
       return `${percent(fault.likelihood)} of the messages to ${fault.node} are lost`
     case "Pause":
       return `${fault.node} is paused`
+    case "Starve":
+      return `${fault.node} is starved: it stops for up to ${fault.stopMs} ms, after up to ${fault.runMs} ms of running`
     case "Drift":
       return `the clocks of ${fault.node} run at ${fault.rate} times the normal rate`
     case "Jump":

@@ -144,6 +144,14 @@ export const withholding: Kind = between("Withhold", (dice, node, nodes) => ({
   afterwards: dice.oneOf("delivered", "lost"),
 }))
 
+/** Only live clusters draw it. In a simulation it adds nothing to pauses that repeat, and to the costs of runs. */
+export const starving: Kind = local("Starve", "nothing", (dice, node) => ({
+  _tag: "Starve",
+  node,
+  stopMs: dice.spread(20, 600),
+  runMs: dice.spread(2, 50),
+}))
+
 /** What the subject tolerates, as in `Draw.Options`. */
 interface Tolerance extends Setting, Pick<LyingOptions, "bears"> {
   readonly canLose: number

@@ -15,6 +15,7 @@ import * as Schedule from "../faults/Schedule.ts"
 import type { Cluster, NodeDown } from "./Cluster.ts"
 import { Events, notSimulated } from "./Events.ts"
 import type { Hardware } from "./Hardware.ts"
+import { starve } from "./starve.ts"
 import { Cues, TriggeredFault } from "./TriggeredFault.ts"
 
 /** The part of a cluster that faults act on, whatever its nodes run. */
@@ -105,13 +106,15 @@ class Outages<E> {
 
 type PlainFault = Exclude<Fault.Fault, Fault.AimedFault>
 
+type World = Parameters<typeof starve>[2]
+
 const both = (one: () => void, other: () => void) => (): void => {
   one()
   other()
 }
 
 /** Begins a fault of a node or of the network. Returns a function that ends it. */
-const begin = <E>(target: Target<E>, outages: Outages<E>, id: number, fault: PlainFault): () => void => {
+const begin = <E>(target: Target<E>, outages: Outages<E>, world: World, id: number, fault: PlainFault): () => void => {
   if (!("node" in fault)) return target.hinder(fault)
   const { node } = fault
   const { clock, disk, pause } = hardwareOf(target, node)
@@ -127,6 +130,8 @@ const begin = <E>(target: Target<E>, outages: Outages<E>, id: number, fault: Pla
       return () => outages.release(id, node)
     case "Pause":
       return pause()
+    case "Starve":
+      return starve(fault, pause, world)
     case "Drift":
       return clock.drift(fault.rate)
     case "Jump":
@@ -233,7 +238,7 @@ export const make: <E>(target: Target<E>) => Effect.Effect<Nemesis<E>, never, Sc
       const id = ++count
       const concerned = Fault.nodesOf(fault, nodes)
       recorder?.({ _tag: "FaultBegan", fault: String(id), label: Fault.format(fault), nodes: concerned })
-      active.set(id, { fault, end: "lastsMs" in fault ? aim(fault) : begin(target, outages, id, fault) })
+      active.set(id, { fault, end: "lastsMs" in fault ? aim(fault) : begin(target, outages, options, id, fault) })
       return () => end(id)
     }
     const strike = (fault: Fault.Fault) => Effect.sync(() => Effect.sync(strikeNow(fault)))

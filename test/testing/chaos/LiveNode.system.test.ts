@@ -148,4 +148,18 @@ describe("A live node", () => {
       yield* until(() => number() > before)
       expect(found).toEqual([])
     }))
+
+  it.live("is starved: it stops and continues by turns", () =>
+    Effect.gen(function* () {
+      const { found, log, number, starved } = yield* liveNode("writes")
+      yield* until(() => number() > 0)
+      const [, pid] = /process (\d+)/.exec(log()) ?? []
+      const isStopped = () => readFileSync(`/proc/${pid}/stat`, "utf8").includes(" T ")
+      const end = yield* starved({ stopMs: 50, runMs: 50 })
+      for (const wanted of [true, false, true]) yield* until(() => isStopped() === wanted)
+      yield* end
+      const before = number()
+      yield* until(() => number() > before)
+      expect(found).toEqual([])
+    }))
 })

@@ -25,7 +25,7 @@ describe("The faults of a live cluster", () => {
       }
       const wanted: ReadonlyArray<Fault.Fault["_tag"]> = [
         ...["Clog", "Crash", "Cut", "DamageRecord", "Disturb", "FailSync", "FullDisk", "LoseRecord"] as const,
-        ...["OmitReceives", "OmitSends", "Partition", "Pause", "ReadOnlyDisk"] as const,
+        ...["OmitReceives", "OmitSends", "Partition", "Pause", "ReadOnlyDisk", "Starve"] as const,
       ]
       expect([...tags].sort()).toEqual(wanted)
     }))
