@@ -12,6 +12,7 @@ import type { Invariant } from "../replicated/Invariant.ts"
 import { problemWithProgram } from "../serve/byzantine/node.ts"
 import { builtIn as inEveryNode } from "../serve/protocols.ts"
 import { builtIn, singletonsOf } from "../serve/services.ts"
+import { neighbours } from "../testing/builtin/neighbours/subject.ts"
 import { subjects as stores } from "../testing/builtin/stores/subjects.ts"
 import {
   bank,
@@ -130,7 +131,8 @@ export const Choice: Effect.Effect<Choice> = Effect.gen(function* () {
     ...stores,
   ]
   const others = [
-    ...[...own, ...ofServices, ...readyMade].flatMap((service) => onEach(service, protocols, program)),
+    neighbours,
+    ...[...own, ...ofServices, ...readyMade, neighbours].flatMap((service) => onEach(service, protocols, program)),
     ...protocols.flatMap((protocol) => protocol.kind === "log" ? [ofTwins(protocol)] : []),
   ]
   const application = { singletons: singletonsOf(services, singletons), routes, openRoutes }

@@ -130,6 +130,7 @@ export const rooms: ReadonlyArray<Room> = [
   room("campaign entry", tools("campaign", "builtin"), { files: /^src\/testing\/campaign\/mod\.ts$/ }),
   room("testing/campaign", ["actors", ...belowCampaigns]),
   room("testing/builtin/stores", ["effect", ...tools("campaign", "simulation"), ...services, "model"]),
+  room("testing/builtin/neighbours", ["actors", "testing/campaign", ...belowCampaigns]),
   // What tests only Synod itself. The tools that test a user's program do not import it.
   room("testing/builtin", ["testing/campaign", ...belowCampaigns]),
   room("testing/chaos", [
@@ -156,6 +157,7 @@ export const rooms: ReadonlyArray<Room> = [
   ]),
   room("cli", [
     "testing/builtin/stores",
+    "testing/builtin/neighbours",
     ...tools(
       "chaos",
       "compare",

@@ -241,7 +241,7 @@ export interface Options {
 const simulate = (plan: Plan, options: Options, drawn: Knobs, scale: number) => {
   const { durationMs, schedule, seed, subject } = plan
   const knobs = scaled(drawn, scale)
-  const mayOutgrow = subject.kind === "service" && Object.keys(knobs).length > 0
+  const mayOutgrow = subject.kind === "service" && plan.setup.knobs === undefined && Object.keys(knobs).length > 0
   let day: Day | undefined
   const program = Effect.flatMap(Clock.Clock, (clock) => {
     day = new Day(plan, clock, options, (event) => mayOutgrow && outgrows(event, scale))
@@ -277,7 +277,7 @@ export const live: (
   checkOptions("Day.live", options, { record: "boolean", endsAtViolation: "any", observes: "boolean" })
   const { schedule, seed, setup, subject } = plan
   const random = Random.withSeed(Random.Random, `knobs of ${subject.name} ${seed} ${plan.small === true}`)
-  const drawn = (yield* Knobs) ?? drawKnobs(new Dice(yield* random), subject.favouredKnobs)
+  const drawn = (yield* Knobs) ?? setup.knobs ?? drawKnobs(new Dice(yield* random), subject.favouredKnobs)
   // Large data in tiny parts would miss the claimed times, through no fault of the subject.
   let run = yield* simulate(plan, options, drawn, 1)
   for (const scale of [32, Infinity]) if (run.day?.isOutgrown) run = yield* simulate(plan, options, drawn, scale)

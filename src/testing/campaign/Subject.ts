@@ -80,7 +80,11 @@ export interface Setup {
   readonly mix: object
   readonly nodes: ReadonlyArray<NodeId>
   /** Which of the tolerated faults these settings allow. */
-  readonly limits: Omit<Draw.Options, "nodes" | "durationMs" | "bears" | "liars">
+  readonly limits:
+    & Omit<Draw.Options, "nodes" | "durationMs" | "bears" | "liars">
+    & Partial<Pick<Draw.Options, "bears">>
+  /** Synod's internal sizes that differ from the usual ones on this day, by name. Default: the seed draws them. */
+  readonly knobs?: { readonly [name: string]: number }
   /** What happens to the minority after the last fault. Nodes that the quorums need do not stay away. */
   readonly minority: Minority
   /** How many nodes are down or cut off then. None of them is among `limits.needed`. Default: all but a majority. */
