@@ -10,6 +10,7 @@ import type { Evaluation } from "../../replicated/machine/Evaluator.ts"
 import type { LeaderEvaluator, Policy } from "../../replicated/machine/LeaderEvaluator.ts"
 import type { StateMachine } from "../../replicated/machine/StateMachine.ts"
 import type { WriteSet } from "../../replicated/machine/WriteSet.ts"
+import { type Choices, noChoices, recording } from "./choices.ts"
 
 /** A defect of a service, and its place. */
 export type Defect = readonly [where: string, defect: unknown]
@@ -17,6 +18,8 @@ export type Defect = readonly [where: string, defect: unknown]
 /** A batch with its outcome, at the node that evaluated it. */
 export interface Evaluated extends Pick<Evaluation, "answers" | "late"> {
   readonly batch: Batch
+  /** Only a leader that evaluates for all makes any. */
+  readonly choices?: Choices | undefined
   readonly defects: ReadonlyArray<Defect>
 }
 
@@ -56,11 +59,12 @@ export const observed = (Base: typeof StateMachine, observer: Observer): typeof 
       const evaluate = evaluator.evaluate.bind(evaluator)
       evaluator.evaluate = (batch, pace) =>
         during(batch, (defects) => {
-          const evaluation = evaluate(batch, pace)
+          const choices = noChoices(batch)
+          const evaluation = evaluate(batch, pace && recording(pace, choices))
           const { answers, late } = evaluation
           // A leader that runs out of time leaves the later entries for its next batch.
           const taken = { ...batch, entries: batch.entries.slice(0, answers.length) }
-          byId.set(idOf(batch), { batch: taken, answers, late, defects })
+          byId.set(idOf(batch), { batch: taken, choices: pace && choices, answers, late, defects })
           return evaluation
         })
       return evaluator
@@ -73,7 +77,8 @@ export const observed = (Base: typeof StateMachine, observer: Observer): typeof 
     override install(writeSet: WriteSet, own?: Evaluation): void {
       const evaluated = current && own ? { ...own, ...current } : byId.get(idOf(writeSet.head))
       // A hold has no batch.
-      const empty = { batch: { ...writeSet.head, entries: [] }, answers: [], late: [], defects: [] }
+      const batch = { ...writeSet.head, entries: [] }
+      const empty = { batch, choices: noChoices(batch), answers: [], late: [], defects: [] }
       if (evaluated === undefined && writeSet.holdMs === undefined) throw new Error("no node has evaluated a write set")
       observer.installing(this, evaluated ?? empty, () => super.install(writeSet, own))
     }

@@ -277,8 +277,8 @@ export class Audit {
     return this.#told ?? { operations: this.#evidence.calls.operations, wrong: [] }
   }
 
-  #apply({ answers, atMs, batch }: Applied, position: number): void {
-    const evaluation = this.#replay.evaluate(batch)
+  #apply({ answers, atMs, batch, choices }: Applied, position: number): void {
+    const evaluation = choices === undefined ? this.#replay.evaluate(batch) : this.#replay.follow(choices)
     if (this.#replay.failure !== undefined) return void this.#explain(this.#replay.failure, atMs)
     for (const [index, entry] of batch.entries.entries()) {
       if (entry._tag === "Call" && isWaiting(evaluation.answers[index])) this.#waiting.set(nameOfJob(entry), entry)

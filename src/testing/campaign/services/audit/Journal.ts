@@ -10,6 +10,7 @@ import type { Answer, Batch } from "../../../../replicated/machine/Batch.ts"
 import type { Compiled } from "../../../../replicated/machine/Procedure.ts"
 import { StateMachine } from "../../../../replicated/machine/StateMachine.ts"
 import type { Exit } from "../../../../replicated/wire/messages.ts"
+import type { Choices } from "../../../cluster/choices.ts"
 import { type Evaluated, observed } from "../../../cluster/observed.ts"
 import { isPlanted, plantedFailure } from "../../../simulation/FaultyRows.ts"
 import { RealWorld } from "../../../simulation/SimulationError.ts"
@@ -37,6 +38,7 @@ export const withPlace = (words: string, thrown: unknown): string => {
 /** A batch of the log. */
 export interface Applied {
   readonly batch: Batch
+  readonly choices: Choices | undefined
   /** When a replica first applied it. */
   readonly atMs: number
   /** The answers of each replica that applied it: to its entries, and then to the calls that had waited for locks. */
@@ -111,8 +113,8 @@ export class Journal {
     }
   }
 
-  applied(position: number, batch: Batch, answers: ReadonlyArray<Answer>): void {
-    const first = this.log[position - 1] ??= { batch, atMs: this.nowMs, answers: [] }
+  applied(position: number, batch: Batch, answers: ReadonlyArray<Answer>, choices?: Choices): void {
+    const first = this.log[position - 1] ??= { batch, choices, atMs: this.nowMs, answers: [] }
     if (first.batch.origin === batch.origin && first.batch.number === batch.number) first.answers.push(answers)
     else this.#stage.violated(`a replica applied another batch than the others, as number ${position} of the log`)
   }
@@ -139,7 +141,7 @@ export const writingTo = (journal: Journal): typeof StateMachine =>
     defect: (where, defect) => journal.defect(where, defect),
     installing: (machine, evaluated, install) => {
       install()
-      journal.applied(machine.batches, evaluated.batch, withLate(evaluated))
+      journal.applied(machine.batches, evaluated.batch, withLate(evaluated), evaluated.choices)
       journal.keeps(machine.batches, machine.sessions.image.reduce((sum, { answers }) => sum + answers.length, 0))
       for (const [where, defect] of evaluated.defects) journal.defect(where, defect)
     },

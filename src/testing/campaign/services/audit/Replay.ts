@@ -4,12 +4,13 @@
  *
  * @module
  */
+import { asInCommands } from "../../../../model/table/Key.ts"
 import type { Procedure } from "../../../../replicated/client/calls.ts"
 import type { Invariant } from "../../../../replicated/Invariant.ts"
 import type { Answer, Batch, Call } from "../../../../replicated/machine/Batch.ts"
 import { CommandEvaluator } from "../../../../replicated/machine/commands/CommandEvaluator.ts"
 import { Migrations } from "../../../../replicated/machine/deploy/Migrations.ts"
-import type { Evaluation, Run } from "../../../../replicated/machine/Evaluator.ts"
+import { type Evaluation, Evaluator, type Pace, type Run } from "../../../../replicated/machine/Evaluator.ts"
 import type { Frame } from "../../../../replicated/machine/Frame.ts"
 import type { Limits } from "../../../../replicated/machine/limits.ts"
 import type { Dispatch } from "../../../../replicated/machine/Local.ts"
@@ -20,6 +21,7 @@ import { StateMachine } from "../../../../replicated/machine/StateMachine.ts"
 import type { SpeculativeRun } from "../../../../replicated/machine/transactions/SpeculativeRun.ts"
 import type { Exit } from "../../../../replicated/wire/messages.ts"
 import * as Wire from "../../../../replicated/wire/transactions.ts"
+import { type Choices, following } from "../../../cluster/choices.ts"
 import { RealWorld } from "../../../simulation/SimulationError.ts"
 import { isSame } from "./Calls.ts"
 import { exitInWords, type Failure, type HandledRow, impure, orderIn, type Ran, type Step } from "./Failure.ts"
@@ -52,8 +54,11 @@ abstract class Stepwise extends CommandEvaluator {
     this.settle()
   }
 
-  override evaluate(batch: Batch): Evaluation {
-    const evaluation = super.evaluate(batch)
+  override evaluate(batch: Batch, pace?: Pace): Evaluation {
+    // Nodes that run commands have no pace, so their evaluator takes none.
+    const evaluation = pace === undefined
+      ? super.evaluate(batch)
+      : asInCommands(() => Evaluator.prototype.evaluate.call(this, batch, pace))
     this.paused()
     return evaluation
   }
@@ -196,6 +201,14 @@ export class Replay extends Stepwise {
     this.#batch = batch
     this.#second.evaluate(batch)
     return super.evaluate(batch)
+  }
+
+  /** Evaluates a batch as its leader has. */
+  follow(choices: Choices): Evaluation {
+    const { batch } = choices
+    this.#batch = batch
+    this.#second.evaluate(batch, following(choices, this.#second))
+    return super.evaluate(batch, following(choices, this))
   }
 
   /** Lets time pass until that of a batch. Runs what is due, but no entry. */

@@ -1,0 +1,86 @@
+/**
+ * What a leader has chosen to run in one batch. Those choices depend on how long its handlers took, so another machine
+ * reaches the same state only if it follows them.
+ *
+ * @module
+ */
+import type { Batch } from "../../replicated/machine/Batch.ts"
+import type { DueRow } from "../../replicated/machine/DueRows.ts"
+import type { Pace } from "../../replicated/machine/Evaluator.ts"
+import type { MachineState } from "../../replicated/machine/MachineState.ts"
+import type { ServiceInstance } from "../../replicated/machine/ServiceInstance.ts"
+
+/** A due row, and how many runs and entries of its batch had begun when it was chosen. */
+interface ChosenRow {
+  readonly service: string
+  readonly row: DueRow
+  readonly runs: number
+  readonly entries: number
+}
+
+/** The choices for one batch. */
+export interface Choices {
+  /** The batch with all entries that were offered. */
+  readonly batch: Batch
+  /** How many of them were taken. */
+  entries: number
+  /** The order of the services in each sweep for due work. */
+  readonly orders: Array<ReadonlyArray<string>>
+  readonly rows: Array<ChosenRow>
+}
+
+/** The choices of a leader that has run nothing yet. */
+export const noChoices = (batch: Batch): Choices => ({ batch, entries: 0, orders: [], rows: [] })
+
+const nameOf = ({ service }: ServiceInstance): string => service.name
+
+/** A pace that adds the choices of another one to `choices`. */
+export const recording = (pace: Pace, choices: Choices): Pace => {
+  let runs = 0
+  return {
+    order: (services) => {
+      const ordered = pace.order(services)
+      choices.orders.push(ordered.map(nameOf))
+      return ordered
+    },
+    hasRows: (service) => pace.hasRows(service),
+    nextRow: (service, isNested) => {
+      const row = pace.nextRow(service, isNested)
+      if (row !== undefined) choices.rows.push({ service: nameOf(service), row, runs, entries: choices.entries })
+      return row
+    },
+    takes: (index) => {
+      const isTaken = pace.takes(index)
+      if (isTaken) choices.entries++
+      return isTaken
+    },
+    begin: (run) => {
+      runs++
+      pace.begin(run)
+    },
+  }
+}
+
+/** A pace by which another machine makes the same choices. */
+export const following = (choices: Choices, machine: MachineState): Pace => {
+  const done = { sweeps: 0, rows: 0, runs: 0, entries: 0 }
+  const nextOf = (service: ServiceInstance) => {
+    const next = choices.rows[done.rows]
+    const isNow = next?.service === nameOf(service) && next.runs <= done.runs && next.entries <= done.entries
+    return isNow ? next.row : undefined
+  }
+  return {
+    order: (services) => choices.orders[done.sweeps++]?.flatMap((name) => machine.services.get(name) ?? []) ?? services,
+    hasRows: (service) => nextOf(service) !== undefined,
+    nextRow: (service) => {
+      const row = nextOf(service)
+      if (row !== undefined) done.rows++
+      return row
+    },
+    takes: (index) => {
+      done.entries = Math.min(index + 1, choices.entries)
+      return index < choices.entries
+    },
+    begin: () => void done.runs++,
+  }
+}
