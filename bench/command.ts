@@ -120,9 +120,13 @@ const command = (suites: Suites, byDefault: Suite) => {
         Argument.withDescription("A hash, a branch or a tag of this clone, or HEAD"),
         Argument.withDefault(""),
       ),
+      actors: Flag.Boolean("actors").pipe(
+        Flag.withDescription("Compare the messages and timers of actors, in place of puts"),
+        Flag.withDefault(false),
+      ),
     },
-    Effect.fnUntraced(function* ({ commit }) {
-      yield* measure(yield* root, Effect.map(against(".", commit), (suite) => [suite]))
+    Effect.fnUntraced(function* ({ actors, commit }) {
+      yield* measure(yield* root, Effect.map(against(".", commit, actors ? "actors" : "puts"), (suite) => [suite]))
     }, asUserError),
   ).pipe(
     Command.withDescription("Compares the working tree with a commit, within three minutes. Needs git and Linux"),

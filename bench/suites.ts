@@ -22,6 +22,7 @@ import { httpLadder } from "./suites/http-ladder.ts"
 import { ladder } from "./suites/ladder.ts"
 import { liveQueries } from "./suites/live-queries.ts"
 import { live } from "./suites/live.ts"
+import { neighbours } from "./suites/neighbours.ts"
 import { partitions } from "./suites/partitions.ts"
 import { primaryBackup } from "./suites/primary-backup.ts"
 import { restart } from "./suites/restart.ts"
@@ -47,6 +48,7 @@ export const suites: Suites = [
   etcd,
   growth,
   actors,
+  neighbours,
   partitions,
   liveQueries,
   failOverSuite,

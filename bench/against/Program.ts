@@ -11,11 +11,15 @@ import { type Options, output, type ProcessFailed, type Spawner } from "../../sr
 export type Program = (...args: ReadonlyArray<string>) => Options
 
 /**
- * Installs what the lock file of the sources pins. Packages come through the user's cache, so they are downloaded once.
+ * Installs what the lock file of the sources pins for a main module. Packages come through the user's cache, so they are downloaded once.
  * Compiled code goes to the cache given, so both sides start cold and leave none of it behind.
  */
-export const install = (sources: string, cache: string): Effect.Effect<Program, ProcessFailed, Spawner> => {
-  const main = `${sources}/src/cli/main.ts`
+export const install = (
+  sources: string,
+  module: string,
+  cache: string,
+): Effect.Effect<Program, ProcessFailed, Spawner> => {
+  const main = `${sources}/${module}`
   const flags = ["--quiet", "--config", `${sources}/deno.json`]
   const command = Deno.execPath()
   return Effect.as(

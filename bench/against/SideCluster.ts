@@ -51,6 +51,8 @@ export interface Load {
 
 /** A cluster on new disks. */
 export interface SideCluster {
+  /** The URLs for clients. */
+  readonly urls: ReadonlyArray<string>
   /** Starts a node, and returns the milliseconds until it answered. */
   readonly serve: (member: NodeId) => Effect.Effect<number, ProcessFailed, Spawner | Scope.Scope>
   /** Writes a key, once there is a leader. */
@@ -113,6 +115,7 @@ export const make: (
     const pids: Array<number> = []
     const usage = Effect.suspend(() => usages(pids))
     return {
+      urls: members.map((member) => `ws://${addressOf(member)}`),
       serve: (member) =>
         millisOf(Effect.gen(function* () {
           const node = yield* start(synod("serve", "--node", member, "--directory", `${data}/${member}`, ...settings))

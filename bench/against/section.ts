@@ -10,13 +10,19 @@ import { type Better, compare, verdictOf } from "./ratio.ts"
 import { type Figures, manyClients } from "./round.ts"
 import type { Sides } from "./Sides.ts"
 
-interface Row {
+interface Row<F> {
   readonly name: string
   readonly better: Better
-  readonly of: (figures: Figures) => number
+  readonly of: (figures: F) => number
 }
 
-const rows: ReadonlyArray<Row> = [
+/** The figures of one kind of round, and the notes on how they were taken. */
+export interface Subject<F> {
+  readonly rows: ReadonlyArray<Row<F>>
+  readonly notes: ReadonlyArray<string>
+}
+
+const rows: ReadonlyArray<Row<Figures>> = [
   { name: "puts per second, 1 client", better: "higher", of: ({ alone }) => alone.putsPerSecond },
   { name: `puts per second, ${manyClients} clients`, better: "higher", of: ({ busy }) => busy.putsPerSecond },
   { name: "CPU per put, 1 client (µs)", better: "lower", of: ({ alone }) => alone.cpuMicros },
@@ -33,8 +39,20 @@ const rows: ReadonlyArray<Row> = [
   },
 ]
 
+/** The puts, the memory and the start of `synod` itself. */
+export const ofPuts: Subject<Figures> = {
+  rows,
+  notes: [
+    "Each side runs its own `synod serve`, `synod bench` and `synod kv get`, with the packages of its own lock file. So a " +
+    "change to the client, or to the keys that `synod bench` writes, shows too.",
+    "CPU is the processor time of all three nodes. Memory is their mean resident set, before the first load and at the " +
+    `end of the load of ${manyClients} clients; a faster side has stored more puts by then. A node has started once it ` +
+    "answers `/health`.",
+  ],
+}
+
 /** A row per figure, with the ratio of the tree to the commit of this hash. */
-export const sectionOf = (hash: string, rounds: ReadonlyArray<Sides<Figures>>): Section => {
+export const sectionOf = <F>(hash: string, { notes, rows }: Subject<F>, rounds: ReadonlyArray<Sides<F>>): Section => {
   const compared = rows.map(({ better, name, of }) => ({
     name,
     better,
@@ -82,11 +100,7 @@ export const sectionOf = (hash: string, rounds: ReadonlyArray<Sides<Figures>>): 
       })),
     })),
     notes: [
-      "Each side runs its own `synod serve`, `synod bench` and `synod kv get`, with the packages of its own lock file. So a " +
-      "change to the client, or to the keys that `synod bench` writes, shows too.",
-      "CPU is the processor time of all three nodes. Memory is their mean resident set, before the first load and at the " +
-      `end of the load of ${manyClients} clients; a faster side has stored more puts by then. A node has started once it ` +
-      "answers `/health`.",
+      ...notes,
       rounds.length === 1
         ? "A single round cannot show the noise. A full run on a quiet machine has several."
         : "With equal sides, about one run in fifteen still has a row that is better or worse. Repeat a run that surprises you.",

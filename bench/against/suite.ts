@@ -9,13 +9,14 @@ import { platform } from "../harness/platform.ts"
 import { progress } from "../harness/Progress.ts"
 import type { Suite } from "../harness/Suite.ts"
 import { temporaryDirectory } from "../harness/temporaryDirectory.ts"
+import { measureActors, ofActors } from "./actors.ts"
 import { copyCommit, copyTree, type NoCommit, type NotAClone, resolve, type UnknownCommit } from "./git.ts"
 import { install, type Program } from "./Program.ts"
 import { measureRound } from "./round.ts"
 import { repeatRounds } from "./rounds.ts"
-import { sectionOf } from "./section.ts"
+import { ofPuts, sectionOf, type Subject } from "./section.ts"
 import * as SideCluster from "./SideCluster.ts"
-import { inTurn, type Side, together } from "./Sides.ts"
+import { inTurn, type Side, type Sides, together } from "./Sides.ts"
 
 /** A side cannot be installed, or its cluster does not serve. */
 export class DoesNotStart extends Schema.TaggedError<DoesNotStart>()("DoesNotStart", {
@@ -43,11 +44,11 @@ const tryOut = Effect.fnUntraced(function* (synod: Program, ports: ReadonlyArray
  * Installs a commit of a clone beside a copy of its working tree, and returns the suite that compares them. The tree is
  * copied too, so that both sides have the same disk and equally fresh files. Both are removed when the scope closes.
  */
-export const against: (clone: string, revision: string) => Effect.Effect<
+export const against: (clone: string, revision: string, measures?: "puts" | "actors") => Effect.Effect<
   Suite,
   NoCommit | NotAClone | UnknownCommit | DoesNotStart | ProcessFailed | PlatformError.PlatformError,
   Spawner | FileSystem.FileSystem | Path.Path | Scope.Scope
-> = Effect.fnUntraced(function* (clone, revision) {
+> = Effect.fnUntraced(function* (clone, revision, measures = "puts") {
   const beganMs = yield* Clock.currentTimeMillis
   const hash = yield* resolve(clone, revision)
   const parent = (yield* Path.Path).resolve(yield* temporaryDirectory)
@@ -57,21 +58,29 @@ export const against: (clone: string, revision: string) => Effect.Effect<
   yield* progress(`installing ${hash} and a copy of the working tree`)
   yield* copyTree(clone, `${parent}/tree`)
   yield* copyCommit(clone, hash, `${parent}/commit`)
+  const main = measures === "puts" ? "src/cli/main.ts" : "bench/actors/program.ts"
   const programs = yield* inTurn(
     0,
-    (side) => install(`${parent}/${side}`, `${parent}/${side}-cache`).pipe(orDoesNotStart(side)),
+    (side) => install(`${parent}/${side}`, main, `${parent}/${side}-cache`).pipe(orDoesNotStart(side)),
   )
   yield* progress("starting both for the first time")
   const ports = yield* SideCluster.portsOfSides
   yield* together((side) => tryOut(programs[side], ports[side]).pipe(orDoesNotStart(side)))
+  const compare = <F, E, R>(
+    subject: Subject<F>,
+    measure: (sides: typeof programs, round: number) => Effect.Effect<Sides<F>, E, R>,
+  ) =>
+    Effect.map(
+      repeatRounds(beganMs, (round) => measure(programs, round)),
+      (rounds) => ({ sections: [sectionOf(hash, subject, rounds)] }),
+    )
 
   return {
     name: "against",
     title: "Against a commit",
     description: `The working tree beside ${revision.startsWith(hash) ? hash : `${revision} (${hash})`}`,
-    run: repeatRounds(beganMs, (round) => measureRound(programs, round)).pipe(
-      Effect.map((rounds) => ({ sections: [sectionOf(hash, rounds)] })),
-      Effect.provide(platform),
-    ),
+    run: measures === "puts"
+      ? Effect.provide(compare(ofPuts, measureRound), platform)
+      : Effect.provide(compare(ofActors, measureActors), platform),
   }
 })

@@ -3,13 +3,13 @@
  *
  * @module
  */
-import { Array as Arr, Duration, Effect, Fiber, Random, Schedule } from "effect"
-import { type ReplicatedClient, WebSocketClient } from "@synod/synod"
-import { contractOf } from "../../src/actors/admin.ts"
+import { Effect, Random } from "effect"
+import { WebSocketClient } from "@synod/synod"
 import { counted } from "../../src/internal/counted.ts"
 import { at } from "../../src/testing/compare/at.ts"
 import { type Cell, median, type Section } from "../../src/testing/compare/report/Report.ts"
-import { Counter, Counters, Sender } from "../actors/program.ts"
+import { type Call, counters, inSpans, secondsOf, sendTo, timersOf } from "../actors/loads.ts"
+import { Counter, Counters } from "../actors/program.ts"
 import { Effort } from "../harness/Effort.ts"
 import { platform } from "../harness/platform.ts"
 import { progress } from "../harness/Progress.ts"
@@ -26,9 +26,7 @@ const efforts = {
 } as const satisfies Record<Effort, unknown>
 type Sizes = typeof efforts[Effort]
 
-const [counters, callers, perCall] = [10_000, 64, 100]
-
-type Call = Effect.Effect<unknown, unknown, ReplicatedClient>
+const callers = 64
 
 const inCluster = <A, E, R>(
   size: number,
@@ -39,9 +37,6 @@ const inCluster = <A, E, R>(
     const work = Effect.flatMap(startNodes(site, statuses), (nodes) => Effect.andThen(leader, use(site, nodes)))
     return yield* Effect.provide(Effect.scoped(work), WebSocketClient.layer({ urls: site.urls, timeout: "1 minute" }))
   }))
-
-const secondsOf = <A, E, R>(effect: Effect.Effect<A, E, R>) =>
-  Effect.map(Effect.timed(effect), ([time]) => Duration.toSeconds(time))
 
 const anyKey = Effect.map(Random.nextIntBetween(1, counters), String)
 
@@ -68,42 +63,6 @@ const byHttp = Effect.fnUntraced(function* (sizes: Sizes, url: string) {
     (key) => post(`/v1/actors/Counter/${key}/Add`, '{"by":1}'),
     (key) => post("/v1/services/Counters/Add", `{"key":"${key}","by":1}`),
   )
-})
-
-/** Waits until the senders have neither messages nor timers left. */
-const drained = Effect.flatMap(
-  contractOf("Sender").client,
-  ({ _messages }) =>
-    Effect.repeat(_messages({ limit: 1, onlyFaulty: false }), {
-      until: ({ rows }) => rows.length === 0,
-      schedule: Schedule.spaced("50 millis"),
-    }),
-)
-
-const inSpans = (total: number, call: (span: { readonly from: number; readonly count: number }) => Call) =>
-  Effect.forEach(Arr.range(0, total / perCall - 1), (span) => call({ from: span * perCall, count: perCall }), {
-    concurrency: 2,
-    discard: true,
-  })
-
-const sendTo = Effect.fnUntraced(function* (total: number, keys: number) {
-  const sender = yield* Sender.client
-  yield* inSpans(total, ({ count, from }) => sender(from % 700).Send({ count, from: from % keys }))
-  yield* drained
-})
-
-/** The seconds from their date until all timers have fired, and the longest call meanwhile. */
-const timersOf = Effect.fnUntraced(function* (total: number) {
-  const [sender, counter, dateMs] = [yield* Sender.client, yield* Counter.client, Date.now() + 2000 + total / 4]
-  yield* inSpans(total, (span) => sender(span.from).Set({ ...span, at: dateMs }))
-  if (Date.now() > dateMs) return yield* Effect.die(new Error("the timers were due before all were set"))
-  yield* Effect.sleep(dateMs - Date.now())
-  let longest = 0
-  const call = Effect.map(secondsOf(counter("1").Add({ by: 1 })), (seconds) => longest = Math.max(longest, seconds))
-  const calling = yield* Effect.forkChild(Effect.forever(call))
-  const seconds = yield* secondsOf(drained)
-  yield* Fiber.interrupt(calling)
-  return [seconds, 1000 * longest]
 })
 
 /** The memory of a single node, soon after it was filled. */
@@ -156,7 +115,9 @@ const run = Effect.gen(function* () {
   const ofActors = yield* memoryOf(sendTo(idle, idle))
   const ofRows = yield* memoryOf(Effect.flatMap(Counters.client, ({ Fill }) => inSpans(idle, Fill)))
   const rates = [["client, three nodes", ...calls], ["HTTP, one node", ...overHttp]]
-  return { sections: sectionsOf(sizes, rates, [many / messages, ...timers, ofActors, ofRows]) }
+  return {
+    sections: sectionsOf(sizes, rates, [many / messages, timers.seconds, timers.longestCallMs, ofActors, ofRows]),
+  }
 })
 
 /** Actors beside a service that does the same. */

@@ -4,7 +4,7 @@ import { TestClock } from "effect/testing"
 import { compare, maxRounds, verdictOf } from "../../bench/against/ratio.ts"
 import type { Figures } from "../../bench/against/round.ts"
 import { repeatRounds } from "../../bench/against/rounds.ts"
-import { sectionOf } from "../../bench/against/section.ts"
+import { ofPuts, sectionOf } from "../../bench/against/section.ts"
 import { inTurn, type Side } from "../../bench/against/Sides.ts"
 import { Effort } from "../../bench/harness/Effort.ts"
 import { Progress } from "../../bench/harness/Progress.ts"
@@ -61,7 +61,7 @@ describe("the table of a comparison", () => {
   const round = { tree: figures(2), commit: figures(1) }
 
   it("calls more puts better, and more of anything else worse", () => {
-    const { rows } = sectionOf("abc", [round, round]).table
+    const { rows } = sectionOf("abc", ofPuts, [round, round]).table
     const row = (name: string, commit: number, better: string, verdict: string) => [
       expect.stringContaining(name),
       better,
@@ -83,7 +83,7 @@ describe("the table of a comparison", () => {
   })
 
   it("is valid with a single round, and shows no spread then", () => {
-    const section = sectionOf("abc", [round])
+    const section = sectionOf("abc", ofPuts, [round])
     expect(Schema.is(Section)(section)).toBe(true)
     expect(section.table.rows[0]?.slice(-3)).toEqual([null, null, "noise unknown"])
   })

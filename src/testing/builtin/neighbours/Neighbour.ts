@@ -192,24 +192,26 @@ export interface Toll {
   readonly jobMs: number
 }
 
+/** That of a neighbour which may cost nothing. */
+export const noToll: Toll = { runMs: 0, onceMs: 0, jobMs: 0 }
+
 /** What a neighbour may cost. */
 export const tollOf = (neighbour: Neighbour): Toll => {
-  const none = { runMs: 0, onceMs: 0, jobMs: 0 }
   switch (neighbour.kind) {
     case "slow":
     case "flooding":
     case "dying":
-      return { ...none, runMs: neighbour.runMs }
+      return { ...noToll, runMs: neighbour.runMs }
     case "endless":
-      return { ...none, onceMs: timeLimitsMs[neighbour.procedure] }
+      return { ...noToll, onceMs: timeLimitsMs[neighbour.procedure] }
     case "costly live query": {
       const { runMs, writes } = neighbour
-      if (runMs === "endless") return { ...none, onceMs: timeLimitsMs.Run }
-      return writes ? { ...none, runMs } : { ...none, onceMs: runMs }
+      if (runMs === "endless") return { ...noToll, onceMs: timeLimitsMs.Run }
+      return writes ? { ...noToll, runMs } : { ...noToll, onceMs: runMs }
     }
     case "many jobs":
-      return { ...none, jobMs: neighbour.sleepMs }
+      return { ...noToll, jobMs: neighbour.sleepMs }
     default:
-      return none
+      return noToll
   }
 }

@@ -17,7 +17,7 @@ const deposingMs = electionTimeoutMs / 2 - 100
 const electionMs = 2 * electionTimeoutMs
 
 /** A long run may first be stopped, so that its leader can ask for a hold. */
-const firstAttemptMs = 250
+export const firstAttemptMs = 250
 
 /** A node that stands still for so long may lose the leases of its jobs and its workers. */
 const lapsingMs = 3000
