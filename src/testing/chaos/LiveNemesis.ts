@@ -50,9 +50,7 @@ const begin = (target: Target, fault: Fault.Fault): Effect.Effect<End, NotLive> 
     case "Crash":
       return fault.disk === "kept" ? on(target, fault.node).down : on(target, fault.node).diskLost
     case "Pause":
-      return on(target, fault.node).paused
-    case "Starve":
-      return on(target, fault.node).starved(fault)
+      return fault.starved === undefined ? on(target, fault.node).paused : on(target, fault.node).starved(fault.starved)
     case "FullDisk":
       return on(target, fault.node).diskFull(false)
     case "ReadOnlyDisk":

@@ -104,10 +104,14 @@ export const Fault = Schema.Union([
   Schema.TaggedStruct("OmitSends", likely),
   /** Messages sent to the node are lost. */
   Schema.TaggedStruct("OmitReceives", likely),
-  /** The node is paused. It then continues where it stopped. */
-  Schema.TaggedStruct("Pause", node),
-  /** The node is short of processor time. It is paused for up to `stopMs`, runs for up to `runMs`, and so on. */
-  Schema.TaggedStruct("Starve", { ...node, stopMs: AtLeastOneMs, runMs: AtLeastOneMs }),
+  /**
+   * The node is paused. It then continues where it stopped. If it is `starved` of processor time, it stops for up to `stopMs`,
+   * runs for up to `runMs`, and so on.
+   */
+  Schema.TaggedStruct("Pause", {
+    ...node,
+    starved: Schema.optionalKey(Schema.Struct({ stopMs: AtLeastOneMs, runMs: AtLeastOneMs })),
+  }),
   /** The node's clocks run at this rate: 2 is twice as fast as real time. */
   Schema.TaggedStruct("Drift", { ...node, rate: Schema.Finite.check(Schema.isGreaterThan(0)) }),
   /** The node's wall clock is this far ahead of real time, or behind it if negative. */
@@ -188,7 +192,6 @@ const classes: { readonly [Tag in Fault["_tag"]]: FaultClass } = {
   PauseOnCue: "timing",
   Clog: "timing",
   Pause: "timing",
-  Starve: "timing",
   Drift: "timing",
   Jump: "timing",
   SlowDisk: "timing",
@@ -276,9 +279,9 @@ export const format = (fault: Fault): string => {
     case "OmitReceives":
       return `${percent(fault.likelihood)} of the messages to ${fault.node} are lost`
     case "Pause":
-      return `${fault.node} is paused`
-    case "Starve":
-      return `${fault.node} is starved: it stops for up to ${fault.stopMs} ms, after up to ${fault.runMs} ms of running`
+      return fault.starved === undefined
+        ? `${fault.node} is paused`
+        : `${fault.node} is starved: it runs for up to ${fault.starved.runMs} ms, and stops for up to ${fault.starved.stopMs}`
     case "Drift":
       return `the clocks of ${fault.node} run at ${fault.rate} times the normal rate`
     case "Jump":

@@ -145,11 +145,10 @@ export const withholding: Kind = between("Withhold", (dice, node, nodes) => ({
 }))
 
 /** Only live clusters draw it. In a simulation it adds nothing to pauses that repeat, and to the costs of runs. */
-export const starving: Kind = local("Starve", "nothing", (dice, node) => ({
-  _tag: "Starve",
+export const starving: Kind = local("Pause", "nothing", (dice, node) => ({
+  _tag: "Pause",
   node,
-  stopMs: dice.spread(20, 600),
-  runMs: dice.spread(2, 50),
+  starved: { stopMs: dice.spread(20, 600), runMs: dice.spread(2, 50) },
 }))
 
 /** What the subject tolerates, as in `Draw.Options`. */

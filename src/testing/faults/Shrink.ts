@@ -31,8 +31,8 @@ const milder = (fault: Fault): ReadonlyArray<Fault> => {
     case "Jump":
       // JSON has no negative zero.
       return [{ ...fault, ms: Math.trunc(fault.ms / 2) + 0 }]
-    case "Starve":
-      return [{ ...fault, stopMs: Math.ceil(fault.stopMs / 2) }]
+    case "Pause":
+      return [{ _tag: "Pause", node: fault.node }]
     case "SlowDisk":
       return [{ ...fault, syncMs: Math.floor(fault.syncMs / 2) }]
     default:

@@ -129,9 +129,7 @@ const begin = <E>(target: Target<E>, outages: Outages<E>, world: World, id: numb
       outages.takeDown(id, node, fault.disk === "lost" ? target.loseDisk(node) : target.crash(node))
       return () => outages.release(id, node)
     case "Pause":
-      return pause()
-    case "Starve":
-      return starve(fault, pause, world)
+      return fault.starved === undefined ? pause() : starve(fault.starved, pause, world)
     case "Drift":
       return clock.drift(fault.rate)
     case "Jump":

@@ -8,7 +8,7 @@ import type { Dice } from "../faults/Dice.ts"
 import type { Fault } from "../faults/Fault.ts"
 
 /** The longest stop, and the longest run between two stops. */
-export type Starvation = Pick<Extract<Fault, { readonly _tag: "Starve" }>, "runMs" | "stopMs">
+export type Starvation = NonNullable<Extract<Fault, { readonly _tag: "Pause" }>["starved"]>
 
 /** Pauses a node again and again, for drawn times. `pause` returns a function that ends one pause, and this one ends all. */
 export const starve = (

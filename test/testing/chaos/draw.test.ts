@@ -25,9 +25,16 @@ describe("The faults of a live cluster", () => {
       }
       const wanted: ReadonlyArray<Fault.Fault["_tag"]> = [
         ...["Clog", "Crash", "Cut", "DamageRecord", "Disturb", "FailSync", "FullDisk", "LoseRecord"] as const,
-        ...["OmitReceives", "OmitSends", "Partition", "Pause", "ReadOnlyDisk", "Starve"] as const,
+        ...["OmitReceives", "OmitSends", "Partition", "Pause", "ReadOnlyDisk"] as const,
       ]
       expect([...tags].sort()).toEqual(wanted)
+    }))
+
+  it.effect("pause some nodes, and starve others", () =>
+    Effect.gen(function* () {
+      const strikes = (yield* Effect.forEach([0, 1, 2, 3, 4, 5, 6, 7], drawn)).flatMap(({ strikes }) => strikes)
+      const areStarved = strikes.flatMap(({ fault }) => fault._tag === "Pause" ? [fault.starved !== undefined] : [])
+      expect(new Set(areStarved)).toEqual(new Set([true, false]))
     }))
 
   it.effect("name no link if there is only one node", () =>

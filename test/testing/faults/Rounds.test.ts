@@ -18,10 +18,9 @@ const faultsOf = ({ strikes }: Schedule.Schedule) =>
   strikes.filter((strike) => !Schedule.isIdle(strike)).map(({ fault }) => fault)
 
 describe("schedules of rounds", () => {
-  it("have every kind of fault but that of live clusters, survive JSON, and fill their time", () => {
+  it("have every kind of fault, survive JSON, and fill their time", () => {
     const all = pairs().flat()
-    const drawn = all.flatMap(faultsOf).map(({ _tag }) => _tag)
-    expect(new Set(drawn)).toEqual(new Set(faults.map(({ _tag }) => _tag).filter((tag) => tag !== "Starve")))
+    expect(new Set(all.flatMap(faultsOf).map(({ _tag }) => _tag))).toEqual(new Set(faults.map(({ _tag }) => _tag)))
     for (const schedule of all) {
       expect(Schema.decodeSync(Schema.fromJsonString(Schedule.Schedule))(JSON.stringify(schedule))).toEqual(schedule)
       expect(Schedule.endOf(schedule)).toBe(6000)

@@ -36,7 +36,6 @@ const oneOfEach: { readonly [Tag in Fault.Fault["_tag"]]: Fault.Fault & { readon
   OmitSends: { _tag: "OmitSends", node: a, likelihood: 0.5 },
   OmitReceives: { _tag: "OmitReceives", node: a, likelihood: 0.5 },
   Pause: { _tag: "Pause", node: a },
-  Starve: { _tag: "Starve", node: a, stopMs: 100, runMs: 10 },
   Drift: { _tag: "Drift", node: a, rate: 1.1 },
   Jump: { _tag: "Jump", node: a, ms: -1000 },
   SlowDisk: { _tag: "SlowDisk", node: a, syncMs: 30 },

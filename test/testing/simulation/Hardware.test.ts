@@ -253,19 +253,23 @@ describe("Jump", () => {
     }))
 })
 
-it.effect("Starve: a node hears in bursts, and at once again after the fault", () =>
-  during({ _tag: "Starve", node: a, stopMs: 100, runMs: 5 }, ({ arrivals, send }, end) =>
-    Effect.gen(function* () {
-      const tell = Effect.flatMap(Clock.currentTimeMillis, (sentMs) =>
-        Effect.andThen(send(b, a, sentMs), Effect.sleep(10)))
-      const takeWaits = () =>
-        arrivals.splice(0).map(({ atMs, message }) => atMs - Number(message) - delayMs)
-      yield* Effect.replicateEffect(tell, 200)
-      yield* Effect.andThen(end, Effect.sleep(100))
-      const waits = takeWaits()
-      expect(waits).toHaveLength(200)
-      expect(Math.max(...waits)).toBeGreaterThan(50)
-      expect(Math.max(...waits)).toBeLessThanOrEqual(100)
-      yield* Effect.andThen(Effect.replicateEffect(tell, 20), Effect.sleep(100))
-      expect(new Set(takeWaits())).toEqual(new Set([0]))
-    })))
+it.effect("A starved node hears in bursts, and at once again after the fault", () =>
+  during(
+    { _tag: "Pause", node: a, starved: { stopMs: 100, runMs: 5 } },
+    ({ arrivals, send }, end) =>
+      Effect.gen(function* () {
+        const tell = Effect.flatMap(
+          Clock.currentTimeMillis,
+          (sentMs) => Effect.andThen(send(b, a, sentMs), Effect.sleep(10)),
+        )
+        const takeWaits = () => arrivals.splice(0).map(({ atMs, message }) => atMs - Number(message) - delayMs)
+        yield* Effect.replicateEffect(tell, 200)
+        yield* Effect.andThen(end, Effect.sleep(100))
+        const waits = takeWaits()
+        expect(waits).toHaveLength(200)
+        expect(Math.max(...waits)).toBeGreaterThan(50)
+        expect(Math.max(...waits)).toBeLessThanOrEqual(100)
+        yield* Effect.andThen(Effect.replicateEffect(tell, 20), Effect.sleep(100))
+        expect(new Set(takeWaits())).toEqual(new Set([0]))
+      }),
+  ))

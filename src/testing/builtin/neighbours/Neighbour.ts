@@ -192,7 +192,7 @@ export interface Toll {
   readonly jobMs: number
 }
 
-/** That of a neighbour which may cost nothing. */
+/** The toll of a neighbour that may cost nothing. */
 export const noToll: Toll = { runMs: 0, onceMs: 0, jobMs: 0 }
 
 /** What a neighbour may cost. */
