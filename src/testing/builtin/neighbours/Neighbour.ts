@@ -67,13 +67,18 @@ const job = (traits: Partial<Extract<Step, { readonly _tag: "Job" }>>): Step => 
 
 const nameOf = (number: number): string => `neighbour ${number}`
 
+/** After a call, a client reads at the leader, where it is in the way. */
+const touch = (number: number, { ledger }: Witness) =>
+  ignoring(ledger.call(home, errandOf(`write ${number} of the neighbour`)))
+
 const stepsOf = ({ spread, way }: Burst, number: number): ReadonlyArray<Step> => {
   const outwards = spread === "one actor" ? [] : [send(nameOf(number))]
   if (way !== "messages") return [...outwards, { _tag: "Timer", afterMs: fuseMs, repeats: way === "repeating timers" }]
   return spread === "fan-out" ? outwards : [...outwards, send(home.key)]
 }
 
-const burst = (given: Burst, traits: Pick<Errand, "dies" | "runMs">, { ledger }: Witness): Act => {
+const burst = (given: Burst, traits: Pick<Errand, "dies" | "runMs">, witness: Witness): Act => {
+  const { ledger } = witness
   const { count, procedure, spread, way } = given
   const isDoomed = traits.dies || traits.runMs === "endless"
   const placeOf = (number: number) => spread === "one actor" ? home : flat(nameOf(number))
@@ -82,12 +87,13 @@ const burst = (given: Burst, traits: Pick<Errand, "dies" | "runMs">, { ledger }:
     case "calls":
       return Effect.forEach(errands, (errand, number) => ignoring(ledger.call(placeOf(number), errand)), atOnce)
     case "reads":
-      return Effect.flatMap(actors.Flat.client, (actor) =>
-        Effect.forEach(
-          errands,
-          ({ runMs }, number) => ignoring(actor(placeOf(number).key).Look({ runMs, length: number })),
-          atOnce,
-        ))
+      return Effect.gen(function* () {
+        const actor = yield* actors.Flat.client
+        const read = ({ runMs }: Errand, number: number) =>
+          ignoring(actor(placeOf(number).key).Look({ runMs, length: number }))
+        yield* touch(0, witness)
+        yield* Effect.forEach(errands, read, atOnce)
+      })
     case "due rows":
       // A plain service has no list of its faulty rows.
       return ignoring(ledger.set("Sirens", errands, fuseMs, isDoomed ? "may wait" : "takes effect"))
@@ -97,10 +103,6 @@ const burst = (given: Burst, traits: Pick<Errand, "dies" | "runMs">, { ledger }:
     }
   }
 }
-
-/** After a call, a client has its live queries at the leader, beside those of the healthy reader. */
-const touch = (number: number, { ledger }: Witness) =>
-  ignoring(ledger.call(home, errandOf(`write ${number} of the neighbour`)))
 
 const follow = Effect.fnUntraced(function* (runMs: RunMs, writes: boolean, forMs: number, witness: Witness) {
   yield* touch(0, witness)
