@@ -7,7 +7,7 @@ import { Effect, Schema } from "effect"
 import { WebSocketClient } from "@synod/synod"
 import { start } from "../../src/internal/Process.ts"
 import type { NodeId } from "../../src/model/NodeId.ts"
-import { restartMs, slackMs } from "../../src/testing/builtin/neighbours/bound.ts"
+import { slackMs } from "../../src/testing/builtin/neighbours/bound.ts"
 import { noToll, tollOf } from "../../src/testing/builtin/neighbours/Neighbour.ts"
 import { type Cell, median, type Section } from "../../src/testing/compare/report/Report.ts"
 import { Effort } from "../harness/Effort.ts"
@@ -31,7 +31,7 @@ const supervise = Effect.fnUntraced(function* (site: Place, member: NodeId, onEn
   for (let disk: "new" | "existing" = "new";; disk = "existing") {
     yield* Effect.scoped(Effect.flatMap(site.serve(member, disk), ({ ended }) => Effect.ignore(ended)))
     onEnd()
-    yield* Effect.sleep(restartMs)
+    yield* Effect.sleep("1 second")
   }
 })
 

@@ -13,10 +13,10 @@ const pieceOf = (kind: Piece["kind"], atMs = 2000): Piece => ({
   afterMs: 0,
 })
 
-const troubleOf = (toll: Partial<Toll>, crashesMs: ReadonlyArray<number> = []): Trouble => ({
+const troubleOf = (toll: Partial<Toll>, crashes: Trouble["crashes"] = []): Trouble => ({
   toll: { ...noToll, ...toll },
   beganMs: 1000,
-  crashesMs,
+  crashes,
 })
 
 const twin = { _tag: "Done", tookMs: 10 } as const
@@ -29,7 +29,12 @@ describe("Healthy work may end later than in the twin by", () => {
       ["an election too, if the run may depose the leader", pieceOf("call"), troubleOf({ runMs: 400 }), 2500],
       ["the limit of an endless run that it meets", pieceOf("call"), troubleOf({ onceMs: 5000 }), 7850],
       ["only 100 ms, once that run is over", pieceOf("call", 20_000), troubleOf({ onceMs: 5000 }), 100],
-      ["a restart and an election, if a process ends", pieceOf("call"), troubleOf({}, [1500]), 3100],
+      [
+        "a restart and an election, if a process ends",
+        pieceOf("call"),
+        troubleOf({}, [{ atMs: 1500, downMs: 1000 }]),
+        3100,
+      ],
       ["one job of the neighbour, for a job", pieceOf("job"), troubleOf({ jobMs: 2000 }), 2600],
     ] as const,
   )("%s", (_, piece, trouble, allowedMs) => {

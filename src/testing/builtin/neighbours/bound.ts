@@ -25,9 +25,6 @@ const lapsingMs = 3000
 /** Both leases run out, and another node takes over. */
 const lostJobMs = 30_000
 
-/** How long a process that has ended stays down. */
-export const restartMs = 1000
-
 /** A time in which the cluster may stand still. It counts from the start of all work. */
 interface Outage {
   readonly fromMs: number
@@ -37,21 +34,26 @@ interface Outage {
 
 const withElection = (runMs: number): number => runMs < deposingMs ? runMs : runMs + electionMs
 
+/** A process that a job has ended, and for how long that has left the cluster without a majority. */
+export interface Crash {
+  readonly atMs: number
+  readonly downMs: number
+}
+
 /** What the neighbour has done, and when. */
 export interface Trouble {
   readonly toll: Toll
   readonly beganMs: number
-  /** When its job has ended a process. */
-  readonly crashesMs: ReadonlyArray<number>
+  readonly crashes: ReadonlyArray<Crash>
 }
 
-const outagesOf = ({ beganMs, crashesMs, toll: { onceMs } }: Trouble): ReadonlyArray<Outage> => [
+const outagesOf = ({ beganMs, crashes, toll: { onceMs } }: Trouble): ReadonlyArray<Outage> => [
   ...onceMs === 0 ? [] : [{
     fromMs: beganMs,
     forMs: fuseMs + firstAttemptMs + withElection(onceMs),
     losesJobs: onceMs >= lapsingMs,
   }],
-  ...crashesMs.map((fromMs) => ({ fromMs, forMs: restartMs + electionMs, losesJobs: true })),
+  ...crashes.map(({ atMs, downMs }) => ({ fromMs: atMs, forMs: downMs + electionMs, losesJobs: true })),
 ]
 
 /** How much longer than in the twin a piece may take, if it has taken this long. */

@@ -20,7 +20,7 @@ import { names } from "../../campaign/watchedCluster.ts"
 import * as Site from "../../cluster/Site.ts"
 import { Dice } from "../../faults/Dice.ts"
 import { busyFor } from "../../simulation/Processor.ts"
-import { problemWith, restartMs } from "./bound.ts"
+import { type Crash, problemWith } from "./bound.ts"
 import { drawNeighbour, knobs } from "./draw.ts"
 import { type ActorPlace, flat, Ledger } from "./Ledger.ts"
 import { act, type Neighbour, tollOf } from "./Neighbour.ts"
@@ -59,6 +59,9 @@ const timeout = "1 minute"
 /** A job that has been lost with its process so often must be set aside. */
 const maxLosses = 3
 
+/** How long a supervisor waits before it restarts a process. */
+const restartMs = 1000
+
 /** Ends the process of the node that runs it. */
 const EndProcess = Context.Reference<Effect.Effect<void>>("synod/campaign/EndProcess", {
   defaultValue: () => Effect.die(new Error("a job runs outside its node")),
@@ -74,12 +77,13 @@ const startHouse = Effect.fnUntraced(function* (day: Day, nodes: ReadonlyArray<N
   const residents = new Residents(ledger, isCalm ? "takes effect" : "takes effect, or is listed")
   const costs = new RunCosts(new Dice(yield* Random.Random), 0)
   const fork = yield* FiberSet.makeRuntime<never>()
-  const crashesMs: Array<number> = []
+  const crashes: Array<Crash> = []
   const crash = Effect.fnUntraced(function* (node: NodeId) {
-    crashesMs.push(yield* Clock.currentTimeMillis)
+    const atMs = yield* Clock.currentTimeMillis
     stage.situations.reached(Situations.crashed)
     yield* site.crash(node)
     yield* Effect.delay(Effect.ignore(site.restart(node)), restartMs)
+    crashes.push({ atMs, downMs: nodes.length > 2 ? 0 : (yield* Clock.currentTimeMillis) - atMs })
   })
   const endProcess = (node: NodeId) => Effect.andThen(Effect.sync(() => fork(crash(node))), Effect.never)
   const site: Site.Site = yield* Site.make({
@@ -107,7 +111,7 @@ const startHouse = Effect.fnUntraced(function* (day: Day, nodes: ReadonlyArray<N
   const asResident = yield* connect
   yield* asResident(residents.moveIn(day.watched))
   const work = Effect.timeoutOption(asResident(residents.work(day.pieces)), day.forMs + drainMs)
-  return { site, ledger, residents, crashesMs, connect, work }
+  return { site, ledger, residents, crashes, connect, work }
 })
 
 /** Lives through the day without the neighbour, on machines of its own. */
@@ -124,7 +128,7 @@ const maxNamed = 3
 const start = Effect.fnUntraced(function* (day: Day, stage: Stage) {
   const { forMs, isCalm, neighbour, pieces } = day
   const twin = isCalm ? yield* liveTwin(day, stage) : undefined
-  const { connect, crashesMs, ledger, residents, site, work } = yield* startHouse(day, names(day.nodes), stage)
+  const { connect, crashes, ledger, residents, site, work } = yield* startHouse(day, names(day.nodes), stage)
   const startMs = yield* Clock.currentTimeMillis
   const report = (what: string, atMs?: number) => stage.violated(what, "liveness", atMs, isCalm)
   const witness = {
@@ -138,7 +142,8 @@ const start = Effect.fnUntraced(function* (day: Day, stage: Stage) {
   const working = yield* Effect.forkScoped(Effect.all([work, misbehave], { concurrency: 2 }))
   const compare = Effect.sync(() => {
     if (twin === undefined) return
-    const trouble = { toll: tollOf(neighbour), beganMs, crashesMs: crashesMs.map((atMs) => atMs - startMs) }
+    const sinceStart = crashes.map((crash) => ({ ...crash, atMs: crash.atMs - startMs }))
+    const trouble = { toll: tollOf(neighbour), beganMs, crashes: sinceStart }
     const problems = pieces.flatMap((piece) => {
       const problem = problemWith(piece, residents.outcomes.get(piece), twin.get(piece), trouble)
       return problem === undefined ? [] : [{ problem, atMs: startMs + piece.atMs }]
@@ -153,8 +158,8 @@ const start = Effect.fnUntraced(function* (day: Day, stage: Stage) {
     if (listed > 0) stage.situations.reached(Situations.listed)
     for (const problem of wrong.slice(0, maxNamed)) stage.violated(problem)
     if (open.length > 0) report(`${open.length} of ${ledger.size} accepted errands have not ended, such as: ${open[0]}`)
-    if (crashesMs.length > maxLosses) report(`one job has ended ${crashesMs.length} processes`)
-    hasBalanced = open.length + wrong.length === 0 && crashesMs.length <= maxLosses
+    if (crashes.length > maxLosses) report(`one job has ended ${crashes.length} processes`)
+    hasBalanced = open.length + wrong.length === 0 && crashes.length <= maxLosses
   })
   let probes = 0
   const probe = Effect.suspend(() => asOperator(ledger.call(flat("probe"), errandOf(`probe ${probes++}`))))
