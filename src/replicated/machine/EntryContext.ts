@@ -75,12 +75,17 @@ const noService =
 
 const noClient = "a handler has no client; reach an actor with send or local, and a service with local"
 
-/** The message of a defect, with the cure if there is a usual one. */
-export const describeDefect = (defect: unknown): string => {
+const noCaller =
+  "nothing has provided it to this run. A message, a timer, a job's result and a direct call get only what their sender had, so " +
+  "give the sender's procedure the middleware too, or provide a value to the send with Effect.provideService"
+
+/** The message of a defect, with the cure if there is a usual one. `provided` has the keys in the option of that name. */
+export const describeDefect = (defect: unknown, provided?: ReadonlyMap<string, unknown>): string => {
   if (!(defect instanceof Error)) return Formatter.format(defect)
   const { message } = defect
   if (!message.startsWith("Service not found")) return message
-  return `${message}; ${message.includes("ReplicatedClient") ? noClient : noService}`
+  const isDeclared = provided?.keys().some((key) => message === `Service not found: ${key}`)
+  return `${message}; ${isDeclared ? noCaller : message.includes("ReplicatedClient") ? noClient : noService}`
 }
 
 const perform = <A, E>(effect: Effect.Effect<A, E>, services: Context.Context<never>): Exit.Exit<A, E> =>
@@ -115,6 +120,8 @@ export class EntryContext {
   restoration: Restoration | undefined
   /** See `Call.partition`. */
   partition: OwnPartition | undefined
+  /** Whether the log holds the batch itself, so that every replica runs it, in this version and in all later ones. */
+  isReplayed = true
   private nowMs = 0
   private seed = 0
   private ordinal = 0
@@ -152,6 +159,7 @@ export class EntryContext {
   /** Begins a batch. Unless it or its rules are sealed, handlers see the environment and the metrics of their process. */
   enter(origin: string, rules: number, isSealed: boolean): void {
     this.isOwnBatch = origin === this.telemetry?.origin
+    this.isReplayed = rules < ClusterVersion.withWriteSets
     this.mayRetry = rules >= ClusterVersion.withRetries
     this.defaults = isSealed || rules >= ClusterVersion.sealed ? this.sealedDefaults : this.olderDefaults
   }

@@ -193,8 +193,8 @@ export abstract class Evaluator extends MachineState {
   protected abstract unsupported(problem: string): Answer
 
   /** The answer to a call that has met an obstacle. */
-  protected answerToObstacle({ why }: Obstacle): Answer {
-    return { _tag: "Unavailable", why }
+  protected answerToObstacle({ code, why }: Obstacle): Answer {
+    return { _tag: "Unavailable", why, ...code !== undefined && { code, isFinal: true } }
   }
 
   /** The only way in which a state changes, whether for a call, its inner calls, due work or a transaction. */

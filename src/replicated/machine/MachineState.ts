@@ -17,7 +17,7 @@ import type { Obstacle } from "./Obstacle.ts"
 import { procedureOfOperator } from "./operator/procedures.ts"
 import { Ownership } from "./partitions/Ownership.ts"
 import type { Compiled, Procedure } from "./Procedure.ts"
-import { ServiceInstance, type ServiceResult, type Surroundings } from "./ServiceInstance.ts"
+import { type Machine, ServiceInstance, type ServiceResult, type Surroundings } from "./ServiceInstance.ts"
 import { Sessions } from "./Sessions.ts"
 import type { State } from "./State.ts"
 import type { Timestamp } from "./Timestamp.ts"
@@ -58,12 +58,15 @@ export abstract class MachineState implements Timestamp {
   private knownOwnership: Ownership | undefined
 
   constructor(states: Iterable<readonly [Compiled, State]>, surroundings: Surroundings) {
-    const commit = (results: ReadonlyArray<ServiceResult>) => this.commit(results)
+    const machine: Machine = {
+      commit: (results) => this.commit(results),
+      reachOf: (service) => this.inner.reachOf(service),
+    }
     this.surroundings = surroundings
     this.context = new EntryContext(surroundings.telemetry)
     this.services = new Map(
       Array.from(states).sort(([a], [b]) => a.name < b.name ? -1 : 1)
-        .map(([service, state]) => [service.name, new ServiceInstance(service, state, surroundings, commit)]),
+        .map(([service, state]) => [service.name, new ServiceInstance(service, state, surroundings, machine)]),
     )
     this.inner = new InnerCalls(this.services)
     this.partitions = this.services.get(Partitions.service)

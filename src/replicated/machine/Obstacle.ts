@@ -1,9 +1,10 @@
 /**
- * What keeps a node from running a handler: its version does not fit the stored data, or its partition does not own them.
+ * What keeps a node from running a handler: its version does not fit the stored data, its partition does not own them, or
+ * the handler finds no room.
  *
  * @module
  */
-import type { Unavailable } from "../wire/messages.ts"
+import type { RefusalCode, Unavailable } from "../wire/messages.ts"
 import type { Moved } from "../wire/partitions.ts"
 
 /** Why a node cannot run a handler. If that is not lasting, it ends without another version of the service. */
@@ -13,13 +14,14 @@ export interface Obstacle {
   /** See `Unavailable` in `wire/messages.ts`. */
   readonly isPause?: boolean
   readonly moved?: Moved
+  readonly code?: RefusalCode
 }
 
 /** Refuses a request. During a deploy, another member may run a version that can serve it. */
 export const refusalFor = ({ isLasting, ...rest }: Obstacle, isDeploying: () => boolean): Omit<Unavailable, "id"> => ({
   _tag: "Unavailable",
   ...rest,
-  ...isLasting && (rest.moved !== undefined || !isDeploying()) && { isFinal: true },
+  ...isLasting && (rest.moved !== undefined || rest.code !== undefined || !isDeploying()) && { isFinal: true },
 })
 
 /** Holds the obstacle that the running handler has met, if any. Such a run does not count, whatever it returns. */

@@ -25,7 +25,7 @@ import { BucketOf, type Placement, placementOf } from "./partitions/Placement.ts
 import { programOf } from "./programOf.ts"
 import { Provided } from "./Provided.ts"
 import { partsOf } from "./schemaParts.ts"
-import type { Any, Body, Call, Deadlines, Fullness, Gauges, Outcome, Program } from "./Service.ts"
+import type { Any, Body, Call, Deadlines, Fullness, Gauges, Outcome, Program, ProvidedByKey } from "./Service.ts"
 import { Layout } from "./transactions/Layout.ts"
 
 /**
@@ -109,7 +109,7 @@ export interface Compiled {
   readonly change: SchemaCodec.JsonCodec<unknown>
   readonly topics: ((change: unknown) => ReadonlyArray<string>) | undefined
   readonly gauges: Gauges<unknown>
-  readonly preflight: ((state: unknown) => Iterable<string>) | undefined
+  readonly preflight: ((state: unknown, provided: ProvidedByKey) => Iterable<string>) | undefined
   /** What runs without a call; `undefined` if nothing does. */
   readonly deadlines: Timed | undefined
 }

@@ -55,6 +55,8 @@ export class Provided {
   readonly form: Form
   /** The JSON of the form. */
   readonly formText: string
+  /** Those of the services that go through the log. */
+  readonly schemas: Map<string, AnySchema> = new Map()
   private readonly codecs = new Map<string, SchemaCodec.JsonCodec<unknown>>()
 
   /** Throws what `refuse` makes if a Schema is not fit for the log. */
@@ -75,6 +77,7 @@ export class Provided {
             "keep the credentials in a service whose Schema is null",
         )
       }
+      this.schemas.set(key, checked)
       this.codecs.set(key, codecOf(checked, what))
     }
     this.form = formOf(schemas, refuse)

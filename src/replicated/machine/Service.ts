@@ -54,9 +54,21 @@ export interface Call {
    * again, so a handler that must delete all of something should give up if there are any.
    */
   readonly hiddenTables?: (() => ReadonlyArray<string>) | undefined
+  /**
+   * Refuses the call because it would add to a backlog that is full. Nothing changes, whatever the handler does next, and the
+   * caller gets `Unavailable` with the code "NoRoom". Due work is skipped instead.
+   *
+   * It is present only if the log holds results. Under PBFT and Mencius every replica runs old entries again.
+   */
+  readonly refuse?: ((why: string) => never) | undefined
+  /** Finds the Schemas that a handler needs to store its caller for a later call. */
+  readonly providedSchemas?: (() => ProvidedByKey) | undefined
   /** Present if the cluster is one of several partitions. */
   readonly partition?: OwnPartition | undefined
 }
+
+/** The Schemas in the option `provided` of a service, and of all services that it can reach. Its own come first. */
+export type ProvidedByKey = ReadonlyMap<string, Schema.Codec<unknown, unknown>>
 
 /** A partition, which owns the buckets from `from` on, and below `to`. */
 export interface OwnPartition {
@@ -329,7 +341,7 @@ export interface Definition<Rpcs extends Rpc.Any, State, Change, Used extends st
   /** Metrics of the state. Default: none. */
   readonly gauges?: NoInfer<Gauges<State>>
   /** Says what else this version would get wrong in the data. Each sentence fails `synod preflight`. Default: nothing. */
-  readonly preflight?: NoInfer<(state: State) => Iterable<string>>
+  readonly preflight?: NoInfer<(state: State, provided: ProvidedByKey) => Iterable<string>>
   /**
    * The Schema of each service that middleware provides, by its key, as in `{ Caller: Schema.String }`. Its value goes
    * through the log to the handler. With `null` it stays at the node, for other middleware. Default: none.

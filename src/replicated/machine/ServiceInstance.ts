@@ -4,6 +4,7 @@
  * @module
  */
 import { Cause, Exit, Option } from "effect"
+import { once } from "../../internal/memoize.ts"
 import type * as messages from "../wire/messages.ts"
 import { type Changes, makeTopicFinder, type TopicFinder } from "./Changes.ts"
 import type { ServiceDigests } from "./commands/Digest.ts"
@@ -14,7 +15,7 @@ import type { Frame, Step } from "./Frame.ts"
 import type { Obstacles } from "./Obstacle.ts"
 import { checkOutcome, encodeError, encodeResult } from "./outcome.ts"
 import type { Compiled, OnDefect, Procedure } from "./Procedure.ts"
-import type { Body, Call } from "./Service.ts"
+import type { Body, Call, ProvidedByKey } from "./Service.ts"
 import { SlowStateDetector } from "./SlowStateDetector.ts"
 import type { Handled, OnCopy, State } from "./State.ts"
 import type { TelemetrySink } from "./telemetry.ts"
@@ -49,6 +50,13 @@ export interface Surroundings extends Resources {
   readonly obstacles: Obstacles
 }
 
+/** What a service needs of its state machine. */
+export interface Machine {
+  readonly commit: (results: ReadonlyArray<ServiceResult>) => void
+  /** The other services that its handlers can reach. */
+  readonly reachOf: (service: ServiceInstance) => ReadonlyArray<ServiceInstance>
+}
+
 const isReading = "it is read-only, and returned another state or changes; return the state that it was given"
 
 /** A service with its state. If a handler fails or dies, nothing changes. */
@@ -64,16 +72,26 @@ export class ServiceInstance {
   readonly topicFinder: TopicFinder
   /** Only an evaluator starts it. */
   readonly dueWork: DueWork<Frame<ServiceInstance>>
+  /** See `Call.providedSchemas`. */
+  readonly providedSchemas: () => ProvidedByKey
   private readonly surroundings: Surroundings
   private readonly onResults: (results: ReadonlyArray<ServiceResult>) => void
   private readonly slowState = new SlowStateDetector()
   private readonly hiddenTables = (): ReadonlyArray<string> => this.state.hiddenTables.map(({ name }) => name)
 
-  constructor(service: Compiled, state: State, surroundings: Surroundings, onResults: ServiceInstance["onResults"]) {
+  private readonly refuse = (why: string): never => {
+    this.surroundings.obstacles.met = { why, isLasting: true, code: "NoRoom" }
+    throw new Error(why)
+  }
+
+  constructor(service: Compiled, state: State, surroundings: Surroundings, { commit, reachOf }: Machine) {
     this.service = service
     this.state = state
     this.surroundings = surroundings
-    this.onResults = onResults
+    this.onResults = commit
+    this.providedSchemas = once(() =>
+      new Map([...reachOf(this).toReversed(), this].flatMap(({ service }) => [...service.provided.schemas]))
+    )
     this.topicFinder = makeTopicFinder(service, surroundings.onDefect)
     this.dueWork = new DueWork(service, {
       state: () => this.state,
@@ -139,7 +157,11 @@ export class ServiceInstance {
       return sealed
     } catch (defect) {
       this.onDefect(fullName, defect)
-      return seal({ _tag: "Died", defect: describeDefect(defect), ...procedure.defect(defect) })
+      return seal({
+        _tag: "Died",
+        defect: describeDefect(defect, frame.context.isReplayed ? undefined : this.service.provided.schemas),
+        ...procedure.defect(defect),
+      })
     }
   }
 
@@ -179,9 +201,17 @@ export class ServiceInstance {
     handle: (state: unknown, call: Call, isAgain: boolean) => Body<A, E>,
   ): Handled<A, E> {
     const { calls, context, inherits, isolation, limits } = frame
-    const { dateMs, isFull, partition, restoration } = context
-    const [index, { quota }, { hiddenTables }] = [this.indexIn(frame), limits, this]
-    const plain = { index, quota, dateMs, restoreIndex: restoration?.index, isFull, hiddenTables, partition }
+    const plain: Call = {
+      index: this.indexIn(frame),
+      quota: limits.quota,
+      dateMs: context.dateMs,
+      restoreIndex: context.restoration?.index,
+      isFull: context.isFull,
+      hiddenTables: this.hiddenTables,
+      refuse: context.isReplayed ? undefined : this.refuse,
+      providedSchemas: this.providedSchemas,
+      partition: context.partition,
+    }
     const call = isolation === undefined ? plain : isolation.callOf(this, plain)
     const handled = this.state.passTo(
       this.stateIn(frame),

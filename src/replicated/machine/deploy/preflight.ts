@@ -19,6 +19,7 @@ import type { Compiled } from "../Procedure.ts"
 import { importing, tablesIn } from "../rows/StoredTables.ts"
 import * as Image from "../snapshot/Image.ts"
 import { costOfRow, type Work } from "../snapshot/Work.ts"
+import type { ServiceInstance } from "../ServiceInstance.ts"
 import { StateMachine } from "../StateMachine.ts"
 import { isRows } from "../stored/Stored.ts"
 import type { StoredState } from "../StoredState.ts"
@@ -156,9 +157,12 @@ const isConverted = ({ obstacle, stored }: StoredState, { codecs }: Compiled): b
   )
 
 /** What the service itself finds. Rows that its Schema refuses make it throw, and so leave the rest unchecked. */
-const ofService = (state: StoredState, { preflight }: Compiled): ReadonlyArray<OfService> => {
+const ofService = (instance: ServiceInstance): ReadonlyArray<OfService> => {
+  const { preflight } = instance.service
   if (preflight === undefined) return []
-  const faults = Result.try(() => Array.from(preflight(state.migrated().value)))
+  const faults = Result.try(() =>
+    Array.from(preflight(storedStateOf(instance).migrated().value, instance.providedSchemas()))
+  )
   return Result.getOrElse(faults, (error) => [`its own check has died: ${messageOf(error)}`])
     .map((text) => ({ kind: "refused", fails: true, text }))
 }
@@ -224,7 +228,7 @@ export function* preflight(
       findings.push({ service, kind: "migration", fails: false, text: converted })
     }
     services.push({ name: service, rows: report.tables.reduce((sum, { rows }) => sum + rows, 0) })
-    const own = report.obstacle === undefined ? ofService(storedStateOf(instance), instance.service) : []
+    const own = report.obstacle === undefined ? ofService(instance) : []
     findings.push(...[...ofReport(report), ...own, ...ofMemory(needs)].map((finding) => ({ service, ...finding })))
   }
   for (const { service } of machine.services.values()) findings.push(...yield* ofPlacement(machine, service))
