@@ -51,6 +51,7 @@ export interface ClientParts
   extends Omit<MiddlewareParts, "feed">, FeedParts, OperatorParts, Pick<Core, "seed" | "meter"> {
   /** By service. */
   readonly guards: ReadonlyMap<string, Guards>
+  readonly commonServices: CommonServices
   readonly queries: Queries
   readonly viewRequests: ViewRequests
   readonly transactions: TransactionRequests
@@ -70,10 +71,6 @@ export interface ClientParts
   readonly stopped: () => string | undefined
 }
 
-interface ConnectionParts extends ClientParts {
-  readonly commonServices: CommonServices
-}
-
 /** A call or a query. */
 type Invocation = Enlisted | messages.Query
 
@@ -88,7 +85,7 @@ export class ClientConnection implements Connection {
   /** Each of these ends a wait for another leader, or for a later view. */
   private readonly waits = new Set<() => void>()
   private stopAwaitingId: (() => void) | undefined
-  private readonly with: ConnectionParts
+  private readonly with: ClientParts
   private readonly respond: Respond
   /** The requester of each request that has no middleware. */
   private readonly client: Requester
@@ -98,7 +95,7 @@ export class ClientConnection implements Connection {
   private readonly onParked: (id: number) => void
   private readonly address: string | undefined
 
-  constructor(parts: ConnectionParts, respond: Respond, onParked: (id: number) => void = () => {}, address?: string) {
+  constructor(parts: ClientParts, respond: Respond, onParked: (id: number) => void = () => {}, address?: string) {
     this.with = parts
     this.respond = parts.outlet((response) => {
       if (this.isClosed) return
@@ -210,11 +207,12 @@ export class ClientConnection implements Connection {
   }
 
   private propose(id: number, entry: Entry, length: number, respond: Respond): void {
+    const onParked = () => this.onParked(id)
     this.with.queue.add(entry, length, (outcome) => {
       if (outcome._tag !== "Unknown" || entry._tag !== "Call") return respond(responseOf(outcome, id))
       // A call that waits for locks comes back as `Unknown`. A later batch brings its answer.
-      this.with.blocked.call(entry, outcome, (late) => respond(responseOf(late, id)), () => this.onParked(id))
-    })
+      this.with.blocked.call(entry, outcome, (late) => respond(responseOf(late, id)), onParked)
+    }, onParked)
   }
 
   private query(request: messages.Query, accepted: Accepted, requester: Requester): void {
@@ -226,21 +224,22 @@ export class ClientConnection implements Connection {
     const ageMs = () => consistency === "stale" ? reads.ageMs : 0
     const answer = (reading: Reading) =>
       respond(this.refusalOf(request, reading) ?? messages.Answered({ id, exit: reading.exit, ageMs: ageMs() }))
+    const onParked = () => this.onParked(id)
     const beginLive = () => {
       const reader = new Reader(query, values)
       liveQueries.begin(reader, (result) => {
         const refusal = this.refusalOf(request, result)
         return refusal === undefined ? subscriptions.answerLive(reader, result, ageMs()) : respond(refusal)
-      })
+      }, onParked)
     }
-    if (consistency === "stale") return isLive(request) ? beginLive() : queries.soon(query, undefined, answer)
+    if (consistency === "stale") return isLive(request) ? beginLive() : queries.soon(query, undefined, answer, onParked)
     reads.whenCurrent(readClock.onTime(accepted.located.service, {
       onCurrent: () =>
         isLive(request) && !machine.mayMeetLocks(accepted.located.service) ? beginLive() : blocked.read({
           query,
           onAnswer: isLive(request) ? beginLive : answer,
           onRefused: (why) => respond(responseOf(why, id)),
-          onParked: () => this.onParked(id),
+          onParked,
         }),
       onRefused: (why) => respond(messages.Unavailable({ id, why })),
     }))
@@ -328,7 +327,7 @@ const lengthOf = (call: messages.Call, { json }: Accepted, provided: Provided.Va
 
 /** The entry of a call, or the response that refuses it. */
 const entryOf = (
-  parts: ConnectionParts,
+  parts: ClientParts,
   call: Enlisted,
   accepted: Accepted,
   provided: Provided.Values | undefined,
@@ -386,7 +385,7 @@ const refusalWhenFull = (
  * reported its version.
  */
 const guardedEntryOf = (
-  { commonServices, machine, rules }: ConnectionParts,
+  { commonServices, machine, rules }: ClientParts,
   entry: Call,
   { idempotencyKey }: messages.Call,
   { located: { service: { service } } }: Accepted,

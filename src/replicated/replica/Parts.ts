@@ -271,6 +271,7 @@ export class Parts {
       viewRequests,
       identification,
       transactions: new TransactionRequests({ ...shared, clock, host, clusters, coordinator }),
+      commonServices: this.commonServices,
       guards,
       outlet: (respond) => this.outlet(respond),
       nextClient: () => ++clients,

@@ -69,7 +69,7 @@ export const makeReplica: (
     const failure = yield* supervise(core, parts)
     if (mostBytes < Infinity || others !== undefined) core.fork(parts.monitorPeers(failure))
 
-    const forClients = { ...parts.forClients(guards), commonServices: parts.commonServices }
+    const forClients = parts.forClients(guards)
     return {
       connect: (respond, onParked, address) => new ClientConnection(forClients, respond, onParked, address),
       isOpen: guards.values().some(({ isOpen }) => isOpen),

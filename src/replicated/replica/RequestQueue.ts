@@ -74,6 +74,7 @@ const overloaded = unavailable("too many requests wait at this replica; try agai
 const crowded: Unanswered = {
   _tag: "Unavailable",
   why: `${maxCallsPerActor} calls wait already for this actor; try again later`,
+  isFinal: true,
   code: "NoRoom",
 }
 const ignore: Resolve = () => {}

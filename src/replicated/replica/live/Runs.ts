@@ -175,7 +175,7 @@ export class Runs {
   probed(run: Run, exit: Exit): void {
     this.observe()
     const runs = this.byProcedure.get(run.procedure)
-    if (runs?.has(run) !== true || digestOf(JSON.stringify(exit)) === run.digest) return
+    if (runs?.has(run) !== true || digestOf(jsonOfExit(exit)) === run.digest) return
     this.unpredictable.add(run.procedure)
     for (const one of runs) this.timed.add(one)
   }

@@ -53,7 +53,7 @@ interface Working {
 export class Leader {
   /** Invariant: its evaluator has evaluated exactly the installed batches, and those in `held`. */
   private working: Working | undefined
-  /** That of a stopped evaluator, unless a slice of it was lost. Without it, each stop would begin all backfills anew. */
+  /** The upkeep of a stopped evaluator, unless a slice of it was lost. Without it, each stop would begin all backfills anew. */
   private earlierUpkeep: Upkeep | undefined
   readonly held: HeldAnswers
   private readonly limits: TimeLimits
