@@ -5,6 +5,7 @@ import { runInNewContext } from "node:vm"
 import {
   Cause,
   Context,
+  Duration,
   Effect,
   Equal,
   Exit,
@@ -15,6 +16,7 @@ import {
   Layer,
   Request,
   RequestResolver,
+  Schedule,
   Schema,
   Scope,
 } from "effect"
@@ -109,6 +111,21 @@ export const privateParts: Record<string, () => unknown> = {
     for (const name of ["DateTimeUtc", "Json", "MutableJson", "Uint8Array"] as const) {
       assert.equal(nameOf(Schema[name].ast), `effect/schema/${name}`)
     }
+  },
+  "Effect: the callbacks of a Schedule": () => {
+    const seen: Array<unknown> = []
+    const schedule = Schedule.during(0).pipe(
+      Schedule.tap(({ attempt }) => Effect.sync(() => seen.push(attempt))),
+      Schedule.while(() => true),
+      Schedule.modifyDelay(() => Effect.succeed(7)),
+      Schedule.map(() => "mapped"),
+    )
+    const step = Effect.runSync(Schedule.toStep(schedule))
+    const onCallback: Private.ScheduleHooks["onCallback"] = ({ kind, run }) => (seen.push(kind), run())
+    const at = (nowMs: number) => Private.withScheduleCallbacks(step(nowMs, null), { onCallback, onFailure() {} })
+    assert.deepEqual(Effect.runSync(at(0)), ["mapped", Duration.millis(7)])
+    assert.equal(Effect.runSync(Effect.flip(at(1))).value, "mapped")
+    assert.deepEqual(seen, ["tap", 1, "while", "other", "other", "other"])
   },
   "Effect: the type of a fiber's AsyncResource": async () =>
     assert.equal(await afterSuspension(() => Reflect.get(executionAsyncResource(), "type")), Private.fiberResource),

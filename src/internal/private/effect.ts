@@ -7,8 +7,10 @@
 import {
   Cause,
   Context,
+  type Duration,
   Effect,
   Equal,
+  Exit,
   type Fiber,
   Hash,
   HashMap,
@@ -16,8 +18,10 @@ import {
   Predicate,
   Request,
   RequestResolver,
+  Schedule,
   Scheduler,
   type SchemaAST,
+  Tracer,
 } from "effect"
 import { violated } from "../invariant.ts"
 import { once } from "../memoize.ts"
@@ -146,6 +150,80 @@ export const startsBatch = (fiber: AnyFiber, starter: AnyFiber | undefined): boo
 /** Changes the context of a fiber that has not run yet. */
 export const provideToFiber = <I, S>(fiber: AnyFiber, key: Context.Key<I, S>, service: S): void =>
   fiber.setContext(Context.add(fiber.context, key, service))
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The callbacks within a Schedule. Effect hides them in closures, so only the code around each tells them apart.
+
+/** What a Schedule, or a part of it, answers: its output, and the pause. */
+export type Decision = [output: unknown, pause: Duration.Duration]
+
+/** A callback of `Schedule.tap`, `while`, `modifyDelay` or `map` that is about to be called. */
+export interface ScheduleCallback {
+  readonly kind: "tap" | "while" | "other"
+  /** How the step of the Schedule that it wraps has ended. Only the callback of `map` also follows a failure. */
+  readonly inner: Exit.Exit<Decision, unknown>
+  /** Counts the step in its part of the Schedule, and calls it. The result gives that part's decision. */
+  readonly run: () => Effect.Effect<Decision, unknown>
+}
+
+/** Takes the place of the callbacks, and hears of each failure between them, such as the end of a part. */
+export interface ScheduleHooks {
+  readonly onCallback: (callback: ScheduleCallback) => Effect.Effect<Decision, unknown>
+  readonly onFailure: (cause: Cause.Cause<unknown>) => void
+}
+
+const evaluate = "~effect/Effect/evaluate"
+
+/** The function that gets the value of `flatMap`, `tap` or `matchCauseEffect`. */
+const continuationOf = (effect: unknown): unknown =>
+  propertyOf(effect, "payload") ?? propertyOf(effect, "~effect/Effect/successCont")
+
+/** A sample has that code even after minifying. */
+const callbackKinds = once(() => {
+  const codeIn = (schedule: Schedule.Schedule<unknown>) =>
+    codeOf(continuationOf(Effect.runSync(Schedule.toStep(schedule))(0, undefined))) ??
+      violated("this version of Effect builds Schedules in a way that Synod does not know")
+  const inner = Schedule.spaced(0)
+  return new Map<string | undefined, ScheduleCallback["kind"]>([
+    [codeIn(Schedule.tap(inner, () => Effect.void)), "tap"],
+    [codeIn(Schedule.while(inner, () => true)), "while"],
+    [codeIn(Schedule.modifyDelay(inner, () => Effect.succeed(0))), "other"],
+    [codeIn(Schedule.map(inner, () => 0)), "other"],
+  ])
+})
+
+/** A primitive with a hook in place of its callback. Any other stays as it is. */
+const hooked = (primitive: object, hooks: ScheduleHooks, tracer: Tracer.Tracer): object => {
+  const onSuccess = continuationOf(primitive)
+  const kind = callbackKinds().get(codeOf(onSuccess))
+  if (kind === undefined) return primitive
+  const onFailure = propertyOf(primitive, "~effect/Effect/failureCont")
+  // The code has shown that these are parts of a Schedule's step.
+  const step = propertyOf(primitive, args) as Effect.Effect<Decision, unknown>
+  const call = (next: unknown, given: unknown) => (next as (given: unknown) => Effect.Effect<Decision, unknown>)(given)
+  const after = (inner: Exit.Exit<Decision, unknown>) => {
+    if (Exit.isFailure(inner)) return call(onFailure, inner.cause)
+    return kind === "tap" ? Effect.andThen(call(onSuccess, inner.value), inner) : call(onSuccess, inner.value)
+  }
+  return Effect.flatMap(
+    Effect.exit(step),
+    (inner) =>
+      Exit.isFailure(inner) && onFailure === undefined
+        ? inner
+        : hooks.onCallback({ kind, inner, run: () => Effect.withTracer(after(inner), tracer) }),
+  )
+}
+
+/** Runs a step of a Schedule with hooks. They do not concern the Effects of the callbacks themselves. */
+export const withScheduleCallbacks = <A, E>(step: Effect.Effect<A, E>, hooks: ScheduleHooks): Effect.Effect<A, E> =>
+  Effect.flatMap(Effect.tracer, (own) => {
+    const context: Tracer.Tracer["context"] = (primitive, fiber) => {
+      if (Exit.isExit(primitive) && Exit.isFailure(primitive)) hooks.onFailure(primitive.cause)
+      // Every Effect is a primitive.
+      return (hooked(primitive, hooks, own) as typeof primitive)[evaluate](fiber)
+    }
+    return Effect.withTracer(step, Tracer.make({ span: (options) => own.span(options), context }))
+  })
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Keys and tags.
