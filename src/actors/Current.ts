@@ -24,6 +24,14 @@ export interface Message {
   readonly payload: unknown
 }
 
+/** A job as a handler enqueues it. `payload` and `orderBy` are JSON. */
+export interface Enqueued {
+  readonly job: string
+  readonly payload: string
+  readonly orderBy: string | undefined
+  readonly name: string | undefined
+}
+
 /** The run of a handler. */
 export interface Running {
   readonly _tag: "Turn"
@@ -34,8 +42,8 @@ export interface Running {
   readonly hops: number
   readonly send: (message: Message, when: unknown) => Effect.Effect<void>
   readonly call: <A, E>(to: Address, call: Effect.Effect<A, E>) => Effect.Effect<A, E>
-  /** The payload is JSON. */
-  readonly enqueue: (job: string, payload: string, orderBy: string | undefined) => Effect.Effect<void>
+  readonly enqueue: (job: Enqueued) => Effect.Effect<void>
+  readonly cancelJobs: (job: string, name: string) => Effect.Effect<void>
 }
 
 /** The delivery of a message. */

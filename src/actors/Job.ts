@@ -16,18 +16,19 @@
  * ```
  * @module
  */
-import { type Cause, Duration, Effect, Schedule, Schema, SchemaIssue, type Scope } from "effect"
+import { type Cause, type Cron, Duration, Effect, Schedule, Schema, SchemaIssue, type Scope } from "effect"
 import { once } from "../internal/memoize.ts"
 import { checkOptions } from "../internal/options.ts"
 import type { ReplicatedClient, ReplicatedService } from "../replicated/mod.ts"
 import * as SchemaCodec from "../runtime/SchemaCodec.ts"
 import { withTurn } from "./Current.ts"
 import { JobFailed } from "./JobFailed.ts"
+import { problemWithSchedule } from "./jobs/Retries.ts"
+import type { Attempt, Definition, Worker } from "./jobs/Work.ts"
+import { makeWorker } from "./jobs/worker.ts"
 import type { JobTypes } from "./types.ts"
-import * as Worker from "./worker.ts"
 
-export type { Attempt, Worker } from "./worker.ts"
-export type { Offer } from "./delivery.ts"
+export type { Attempt, Offer, Worker } from "./jobs/Work.ts"
 
 /** The options of `Job.make`. */
 export interface Options<Payload, Success, Error, E> {
@@ -36,15 +37,15 @@ export interface Options<Payload, Success, Error, E> {
   readonly success?: Schema.Codec<Success, unknown>
   /** The errors that are an answer, such as a declined card. They are not retried. Default: none. */
   readonly error?: Schema.Codec<Error, unknown>
-  /** When to try again after any other error. Default: ten times, after 1, 2, 4, … seconds. */
-  readonly retry?: Schedule.Schedule<unknown, NoInfer<E> | Cause.TimeoutError>
+  /** When to try again after any other error, as with `Effect.retry`. Default: ten times, after 1, 2, 4, … seconds. */
+  readonly retry?: Schedule.Schedule<unknown, NoInfer<E> | Cause.TimeoutError, Cron.CronParseError>
   /** An attempt that takes longer is interrupted, and fails. Default: one minute. */
   readonly timeout?: Duration.Input
   /** The most attempts that run at once, in each partition. Default: 16. */
   readonly concurrency?: number
   readonly run: (
     payload: NoInfer<Payload>,
-    attempt: Worker.Attempt,
+    attempt: Attempt,
   ) => Effect.Effect<NoInfer<Success>, E, ReplicatedClient | Scope.Scope>
 }
 
@@ -52,12 +53,14 @@ export interface Options<Payload, Success, Error, E> {
 export interface EnqueueOptions {
   /** Jobs of one actor with the same key here run one at a time, in their order. Default: no order. */
   readonly orderBy?: string | number | undefined
+  /** The name by which `cancel` finds it. Several jobs may share one. Default: none. */
+  readonly name?: string | undefined
 }
 
 /** Any job. */
 export interface AnyJob extends JobTypes<string, unknown, unknown, unknown> {
   /** For the services of the actors that use it. */
-  readonly worker: Worker.Worker
+  readonly worker: Worker
 }
 
 /** A job. List it in `uses` of the actors that enqueue it. */
@@ -68,7 +71,12 @@ export interface Job<Name extends string, Payload, Success, Error = never>
     payload: Payload,
     options?: EnqueueOptions,
   ) => Effect.Effect<void, never, ReplicatedService.Uses<Name>>
-  readonly worker: Worker.Worker
+  /**
+   * In a handler, cancels the actor's jobs with this name that have not ended. A running attempt is interrupted. Once it has
+   * stopped, `onResult` gets a `JobFailed` whose reason is "Cancelled".
+   */
+  readonly cancel: (name: string) => Effect.Effect<void, never, ReplicatedService.Uses<Name>>
+  readonly worker: Worker
 }
 
 const forms = {
@@ -98,6 +106,8 @@ export const make = <const Name extends string, Payload, E, Success = void, Erro
   }
   const timeout = Duration.fromInputUnsafe(options.timeout ?? "1 minute")
   if (!Duration.isPositive(timeout)) throw new TypeError(`"timeout" of the job "${name}" must be positive`)
+  const problem = problemWithSchedule(retry)
+  if (problem !== undefined) throw new TypeError(`"retry" of the job "${name}" ${problem}`)
   const ended: Schema.Top = Schema.Result(success, options.error ? Schema.Union([error, JobFailed]) : JobFailed)
   // Without a Schema, `Success` and `Error` have their defaults.
   const result = ended as JobTypes<Name, Payload, Success, Error>["result"]
@@ -106,16 +116,26 @@ export const make = <const Name extends string, Payload, E, Success = void, Erro
   const refuse = (issue: SchemaIssue.Issue) =>
     Effect.die(new TypeError(`a job "${name}" does not match its Schema: ${SchemaIssue.makeFormatterDefault()(issue)}`))
   const enqueue = (given: Payload, options: EnqueueOptions = {}) => {
-    checkOptions(`${name}.enqueue`, options, { orderBy: "any" }, "all")
+    checkOptions(`${name}.enqueue`, options, { orderBy: "any", name: "string" }, "all")
     return Effect.flatMap(
       Effect.catch(payload.makeEffect(given), refuse),
       (made) =>
         withTurn(
           `${name}.enqueue`,
-          (turn) => turn.enqueue(name, JSON.stringify(payloads().encode(made)), JSON.stringify(options.orderBy)),
+          (turn) =>
+            turn.enqueue({
+              job: name,
+              payload: JSON.stringify(payloads().encode(made)),
+              orderBy: JSON.stringify(options.orderBy),
+              name: options.name,
+            }),
         ),
     )
   }
+  const cancel = (given: string) => {
+    if (typeof given !== "string") throw new TypeError(`${name}.cancel takes the "name" that ${name}.enqueue was given`)
+    return withTurn(`${name}.cancel`, (turn) => turn.cancelJobs(name, given))
+  }
   // The worker passes `run` only decoded payloads, and `retry` only the errors of `run`.
-  return { _tag: "Job", name, payload, result, enqueue, worker: Worker.make(work as Worker.Work) }
+  return { _tag: "Job", name, payload, result, enqueue, cancel, worker: makeWorker(work as Definition) }
 }

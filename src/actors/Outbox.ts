@@ -6,8 +6,11 @@
  *
  * @module
  */
-import { Option, Schema } from "effect"
+import { Number, Option, Schema } from "effect"
+import { violated } from "../internal/invariant.ts"
 import * as Table from "../model/Table.ts"
+import { open } from "../model/table/opening.ts"
+import { placeOf, Progress, turnOf } from "./jobs/Progress.ts"
 import * as limits from "./limits.ts"
 
 /**
@@ -17,7 +20,7 @@ import * as limits from "./limits.ts"
 export const Kind = Schema.Literals(["message", "scheduled", "timer", "job", "failed"])
 export type Kind = typeof Kind.Type
 
-/** A message, a timer or a job. */
+/** The stored form of a message, a timer or a job. `variantOf` tells them apart. */
 export const Entry = Schema.Struct({
   /** The key of its sender, as JSON. */
   actor: Schema.String,
@@ -41,6 +44,10 @@ export const Entry = Schema.Struct({
   id: Schema.optionalKey(Schema.String),
   /** Whether the version that enqueued a job takes its result. Another one may lead when it ends. */
   isAwaited: Schema.optionalKey(Schema.Boolean),
+  /** The name by which its actor can cancel a job. */
+  name: Schema.optionalKey(Schema.String),
+  /** How far a job has come, from when it is first due. */
+  progress: Schema.optionalKey(Progress),
   /** When it is due by the service's time, or by the date. */
   dueMs: Schema.NullOr(Schema.Finite),
   dateMs: Schema.NullOr(Schema.Finite),
@@ -49,6 +56,39 @@ export const Entry = Schema.Struct({
   fault: Schema.optionalKey(Schema.Struct({ attempts: Schema.Natural, error: Schema.String })),
 })
 export type Entry = typeof Entry.Type
+
+/** A job in its lane. */
+export type Job = Entry & { readonly kind: "job"; readonly id: string }
+
+/** A timer. It has no lane to wait in. */
+export type Timer = Entry & { readonly kind: "timer"; readonly dateMs: number }
+
+/** What an entry is. A timer that has failed is a `FailedMessage`. */
+export type Variant =
+  | { readonly _tag: "Message" | "Scheduled" | "FailedMessage"; readonly entry: Entry }
+  | { readonly _tag: "Timer"; readonly entry: Timer }
+  | { readonly _tag: "Job"; readonly entry: Job }
+  | { readonly _tag: "FailedJob"; readonly entry: Entry & { readonly id: string } }
+
+const hasId = (entry: Entry): entry is Entry & { readonly id: string } => entry.id !== undefined
+
+export const isJob = (entry: Entry): entry is Job => entry.kind === "job" && hasId(entry)
+
+const isTimer = (entry: Entry): entry is Timer => entry.kind === "timer" && entry.dateMs !== null
+
+/** Throws if the fields of an entry do not fit its kind. */
+export const variantOf = (entry: Entry): Variant => {
+  const { dateMs, fault, kind } = entry
+  if (kind === "failed" && fault !== undefined) {
+    return hasId(entry) ? { _tag: "FailedJob", entry } : { _tag: "FailedMessage", entry }
+  }
+  if (isJob(entry)) return { _tag: "Job", entry }
+  if (hasId(entry)) return violated(`an entry of the kind "${kind}" has the id of a job`)
+  if (isTimer(entry)) return { _tag: "Timer", entry }
+  if (kind === "message" && dateMs === null) return { _tag: "Message", entry }
+  if (kind === "scheduled" && dateMs !== null) return { _tag: "Scheduled", entry }
+  return violated(`an entry does not have the fields of the kind "${kind}"`)
+}
 
 /** Identifies an entry. */
 export const EntryKey = Schema.Tuple([Schema.String, Schema.String, Schema.String, Schema.Natural])
@@ -66,10 +106,19 @@ const weightOf = ({ actor, fault, kind, lane, payload, provided = "" }: Draft): 
     ? 0
     : limits.entryWeight + actor.length + lane.length + payload.length + provided.length + (fault?.error.length ?? 0)
 
-/** The entries of all actors of a type. */
+/**
+ * The entries of all actors of a type. The indexes of jobs are built in the background after an upgrade, so calls, messages
+ * and due work must not need them.
+ */
 export const Outbox = Table.schema(Entry, {
   key: keyOf,
-  indexes: { faulty: ({ fault }) => fault === undefined ? null : true },
+  indexes: {
+    faulty: ({ fault }) => fault === undefined ? null : true,
+    jobStates: ({ procedure, progress }) => progress && placeOf(procedure, progress),
+    jobTurns: ({ actor, procedure, progress }) => progress && turnOf(procedure, actor, progress),
+    jobIds: ({ id, progress }) => progress && id,
+    jobNames: ({ actor, name, procedure }) => name === undefined ? null : [actor, procedure, name] as const,
+  },
   due: ({ dueMs }) => dueMs,
   dueDate: ({ dateMs }) => dateMs,
   weight: weightOf,
@@ -100,8 +149,16 @@ export const lackOfRoom = (
 export const isFirst = (outbox: Outbox, entry: Entry): boolean =>
   Option.exists(Table.first(outbox, laneOf(entry)), ({ number }) => number === entry.number)
 
-/** About when an entry has joined its lane, by the service's time. */
-export const appendedMs = ({ number }: Entry): number => Math.floor(number / 1000)
+/** Whether another entry waits behind this one. */
+export const hasNext = (outbox: Outbox, entry: Entry): boolean =>
+  Option.isSome(Table.first(outbox, { ...laneOf(entry), gt: keyOf(entry) }))
+
+/** When to look again at a job that waits for a worker. Its number says about when it has joined its lane. */
+export const recheckMsOf = ({ number }: Entry, nowMs: number): number =>
+  nowMs + Number.clamp(nowMs - Math.floor(number / 1000), limits.recheckMs)
+
+/** Whether an index is complete. A read of any other makes its handler wait. */
+export const isBuilt = (outbox: Outbox, index: "jobNames" | "jobStates"): boolean => open(outbox).isBuilt(index)
 
 /** Adds an entry at the end of its lane. */
 export const append = (outbox: Outbox, draft: Draft, nowMs: number): Outbox => {

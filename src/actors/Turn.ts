@@ -15,8 +15,10 @@ import { type Call, reenter } from "../replicated/ReplicatedService.ts"
 import * as SchemaCodec from "../runtime/SchemaCodec.ts"
 import { freshId } from "../services/Leases.ts"
 import * as Channels from "./Channels.ts"
-import type { Address, Delivering, Message, Running } from "./Current.ts"
+import type { Address, Delivering, Enqueued, Message, Running } from "./Current.ts"
+import { cancelNamed } from "./jobs/lifecycle.ts"
 import * as limits from "./limits.ts"
+import { nowOf } from "./Now.ts"
 import * as Outbox from "./Outbox.ts"
 import { ownTable, type SharedTable } from "./tables.ts"
 import { type Dates, datesOf } from "./timing.ts"
@@ -201,14 +203,24 @@ export class Turn implements Running {
         )))
   }
 
-  enqueue(job: string, payload: string, orderBy: string | undefined): Effect.Effect<void> {
+  enqueue({ job, name, orderBy, payload }: Enqueued): Effect.Effect<void> {
     this.checkUse(job)
     const { address: { name: service, text: actor }, hops } = this
     return Effect.flatMap(freshId, (id) => {
       const lane = orderBy === undefined ? `${job}#${id}` : Outbox.laneTo(job, orderBy)
-      const own = { id, isAwaited: this.type.awaited.has(job), dateMs: null }
+      const own = { id, isAwaited: this.type.awaited.has(job), dateMs: null, ...name !== undefined && { name } }
       return this.append({ actor, kind: "job", lane, service, procedure: job, payload, hops, ...own })
     })
+  }
+
+  cancelJobs(job: string, name: string): Effect.Effect<void> {
+    this.checkUse(job)
+    this.checkWrite()
+    return Effect.flatMap(nowOf(this.info), (now) =>
+      Effect.map(
+        Effect.gen(() => cancelNamed(this.type, this.outbox, [this.address.text, job, name], now)),
+        (outbox) => this.setOutbox(outbox),
+      ))
   }
 
   private setTimer(name: string, message: Message, timing: unknown): Effect.Effect<void> {

@@ -15,8 +15,9 @@ import { Provided } from "../replicated/machine/Provided.ts"
 import * as SchemaCodec from "../runtime/SchemaCodec.ts"
 import * as Channels from "./Channels.ts"
 import type { Contract } from "./contract.ts"
+import type { Worker } from "./jobs/Work.ts"
 import { purgeRows } from "./limits.ts"
-import { type Entry, Outbox } from "./Outbox.ts"
+import { type Entry, type EntryKey, Outbox } from "./Outbox.ts"
 import {
   allWithin,
   share,
@@ -40,6 +41,8 @@ export interface System extends Channels.Channels {
   /** See `ActorKeys.shape`. A version with another key would not find the actors, so it must not read this state. */
   readonly key: string
   readonly deletions: typeof Deletions.Type
+  /** Under Mencius, jobs go through a queue until this is set: see `jobs/legacy.ts`. */
+  readonly keepsJobs?: true
 }
 
 /** The state of the service. */
@@ -81,6 +84,8 @@ export class Type {
   readonly uses: ReadonlySet<string>
   /** The contracts of those actors, and its own. */
   readonly receivers: ReadonlyMap<string, Contract>
+  /** The workers of those jobs. */
+  readonly jobs: ReadonlyMap<string, Worker>
   /** The names of the jobs whose results it takes. */
   readonly awaited: ReadonlySet<string>
   readonly states: Wrapping
@@ -97,7 +102,7 @@ export class Type {
     contract: Contract,
     storage: Storage,
     others: ReadonlyArray<Contract>,
-    jobs: Iterable<string>,
+    jobs: ReadonlyMap<string, Worker>,
     awaited: Iterable<string>,
   ) {
     const { keys, name } = this.contract = contract
@@ -106,7 +111,8 @@ export class Type {
     const taken = takenNames.find((table) => Object.hasOwn(tables, table))
     if (taken !== undefined) throw refuse(`a table cannot be named "${taken}"; give it another name`)
     this.receivers = new Map([...others, contract].map((one) => [one.name, one]))
-    this.uses = new Set([...this.receivers.keys(), ...jobs])
+    this.uses = new Set([...this.receivers.keys(), ...jobs.keys()])
+    this.jobs = jobs
     this.indexes = indexes
     this.awaited = new Set(awaited)
     this.states = wrappingOf(keys, state, `the state of the actor "${name}"`)
@@ -122,6 +128,7 @@ export class Type {
       key: Schema.Literal(keys.shape).annotate({ message }),
       outbox: Outbox,
       deletions: Deletions,
+      keepsJobs: Schema.optionalKey(Schema.Literal(true)),
       ...Record.map(Channels.tables, orEmpty),
     })
     const schema: Schema.Top = Schema.Struct({
@@ -140,6 +147,13 @@ export class Type {
   /** Whether an entry belongs to a partition. After a split, those of the other half stay for a while. */
   isOwned({ actor, bucket }: Pick<Entry, "actor" | "bucket">, partition: Range | undefined): boolean {
     return partition === undefined || contains(partition, bucket ?? this.contract.bucketOf(JSON.parse(actor)))
+  }
+
+  /** The entry with a key, if it belongs to a partition. */
+  entryAt({ system }: State, key: EntryKey, partition: Range | undefined): Entry | undefined {
+    return Option.getOrUndefined(
+      Option.filter(Table.get(system.outbox, key), (entry) => this.isOwned(entry, partition)),
+    )
   }
 
   /** The place of an actor in a list. */

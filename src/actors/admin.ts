@@ -1,5 +1,5 @@
 /**
- * The procedures that every type of actor has besides its own: for lists, for operators, and for the workers of jobs.
+ * The procedures that every type of actor has besides its own: for lists and for operators.
  *
  * @module
  */
@@ -33,11 +33,6 @@ export const Listing = Schema.Struct({
 /** The keys of one partition, with their places in the order of all. */
 export const Listed = Schema.Struct({ ...Table.Page(Schema.Json).fields, positions: Schema.Array(Cursor) })
 
-/** `result` is JSON. It is safe to repeat. */
-export const Finish = Rpc.make("_finish", {
-  payload: { entry: EntryKey, id: Schema.String, result: Schema.String, error: Schema.NullOr(Schema.String) },
-}).annotate(NeedsToken, true)
-
 export const Procedures = RpcGroup.make(
   Rpc.make("_list", { payload: Listing, success: Listed }).annotate(ReadOnly, true),
   Rpc.make("_messages", {
@@ -47,9 +42,6 @@ export const Procedures = RpcGroup.make(
   // Both answer false if there is no such entry. `_retry` does so too if the entry only waits for its turn.
   Rpc.make("_retry", { payload: { entry: EntryKey }, success: Schema.Boolean }),
   Rpc.make("_discard", { payload: { entry: EntryKey }, success: Schema.Boolean }),
-  Rpc.make("_isRunning", { payload: { entry: EntryKey, id: Schema.String }, success: Schema.Boolean })
-    .annotate(ReadOnly, true),
-  Finish,
 ).annotateRpcs(NeedsToken, true)
 
 export type Procedures = RpcGroup.Rpcs<typeof Procedures>

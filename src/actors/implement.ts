@@ -12,11 +12,15 @@ import { Internal, propsOf, ReadOnly } from "../replicated/machine/annotations.t
 import { Placement } from "../replicated/machine/partitions/Placement.ts"
 import { programOf } from "../replicated/machine/programOf.ts"
 import * as ReplicatedService from "../replicated/ReplicatedService.ts"
+import { queueOf } from "../services/stores/queue/ofActors.ts"
 import * as Admin from "./admin.ts"
 import { addressed, type Contract, contractOf } from "./contract.ts"
 import { Current } from "./Current.ts"
-import { deliver, nowOf, type Offer } from "./delivery.ts"
-import type { AnyJob, Worker } from "./Job.ts"
+import { deliver } from "./delivery.ts"
+import type { AnyJob } from "./Job.ts"
+import * as Queues from "./jobs/queues.ts"
+import { noteUser } from "./jobs/Work.ts"
+import { nowOf } from "./Now.ts"
 import type * as Outbox from "./Outbox.ts"
 import { placementOf } from "./placement.ts"
 import * as System from "./system.ts"
@@ -81,6 +85,7 @@ const gaugesOf = (actor: string): ReplicatedService.Gauges<State> => {
     read: (state: State) => [[{ actor }, read(state)] as const],
   })
   return {
+    ...Queues.gaugesOf(actor),
     synod_actors: gauge("Actors that exist.", ({ actors }) => Table.size(actors)),
     synod_actor_messages: gauge("Messages, timers and jobs that wait.", ({ system }) => Table.size(system.outbox)),
     synod_actor_outgoing_messages: gauge(
@@ -95,12 +100,6 @@ const gaugesOf = (actor: string): ReplicatedService.Gauges<State> => {
 }
 
 const isJob = (used: Usable): used is AnyJob => used?._tag === "Job"
-
-const offering = (jobs: ReadonlyMap<string, Worker>): Offer => (entry) => {
-  const worker = jobs.get(entry.procedure)
-  const fault = Unreadable.faultOfJob(worker, entry)
-  return worker === undefined || fault !== undefined ? Effect.die(new Error(fault)) : worker.offer(entry)
-}
 
 const resultProcedureOf = ({ keys }: Contract, { name, payload, result }: AnyJob) =>
   addressed(keys, Rpc.make(Admin.resultProcedureOf(name), { payload: { payload, result } }).annotate(Internal, true))
@@ -132,7 +131,9 @@ export const implement = (actor: Usable, definition: Definition): ReplicatedServ
   const jobs = uses.filter(isJob)
   const others = uses.filter((used) => !isJob(used)).map((used) => contractOf(used, `an item in "uses" of "${name}"`))
   checkHandlers(contract, definition, jobs)
-  const type = new Type(contract, definition, others, jobs.map(({ name }) => name), Object.keys(onResult))
+  const workers = new Map(jobs.map(({ name, worker }) => [name, worker]))
+  const type = new Type(contract, definition, others, workers, Object.keys(onResult))
+  for (const worker of workers.values()) noteUser(worker, contract)
   const answered = jobs.filter(({ name }) => type.awaited.has(name))
   const own = contract.rpcs.add(...answered.map((job) => resultProcedureOf(contract, job)))
   const all = { ...handlers, ...Record.mapKeys(onResult, Admin.resultProcedureOf) }
@@ -142,9 +143,8 @@ export const implement = (actor: Usable, definition: Definition): ReplicatedServ
   })
   const receivers = {
     actors: new Map([...others, { name, rpcs: own }].map(({ name, rpcs }) => [name, rpcs.requests])),
-    jobs: new Map(jobs.map(({ name, worker }) => [name, worker])),
+    jobs: workers,
   }
-  const [letIn, offer] = [() => undefined, offering(receivers.jobs)]
   const service: object = {
     rpcs: own.merge(System.proceduresOf(contract)).annotate(Placement, placementOf(contract)),
     state: type.schema,
@@ -152,12 +152,12 @@ export const implement = (actor: Usable, definition: Definition): ReplicatedServ
     reentrant: true,
     contracts: [contract, ...others],
     uses: jobs.flatMap(({ worker }) => worker.uses),
-    singletons: Object.fromEntries(jobs.map(({ name, worker }) => [`job/${name}`, worker.run])),
+    singletons: Object.fromEntries(jobs.map(({ name, worker }) => [queueOf(name), worker.run])),
     handlers: { ...Object.fromEntries(wrapped), ...System.handlersOf(type) },
     onDue: {
       system: {
         *outbox(state: State, entry: Outbox.Entry, call: Call) {
-          return [yield* deliver(type, offer, state, entry, call)]
+          return [yield* deliver(type, state, entry, call)]
         },
         *deletions(state: State, { actor }: Deletion, call: Call) {
           return [type.purge(state, JSON.parse(actor), (yield* nowOf(call)).nowMs)]
@@ -169,10 +169,7 @@ export const implement = (actor: Usable, definition: Definition): ReplicatedServ
         { ...definition.whenFull },
         (decide) => ({ payload }: Addressed, full: ReplicatedService.Fullness) => decide?.(payload, full),
       ),
-      _discard: letIn,
-      _finish: letIn,
-      "~letters.Drop": letIn,
-      "~letters.Realign": letIn,
+      ...System.whenFull,
     },
     mayWatch: () => Effect.succeed(false),
     gauges: gaugesOf(name),

@@ -31,8 +31,8 @@ export const fullPauseMs = 10_000
 export const firstRetryMs = 1000
 export const maxRetryMs = 60_000
 
-/** A job that has not ended is offered again once its age has doubled, within these bounds. */
-export const reofferMs = { minimum: 5000, maximum: 60_000 }
+/** A job that waits for a worker is looked at again once its age has doubled, within these bounds. */
+export const recheckMs = { minimum: 5000, maximum: 60_000 }
 
 /** How deep direct calls between actors may nest. */
 export const maxDepth = 16

@@ -3,36 +3,48 @@
  *
  * @module
  */
-import { Option, Schema } from "effect"
 import type * as RpcGroup from "effect/rpc/RpcGroup"
 import { contains } from "../model/Partition.ts"
 import * as Table from "../model/Table.ts"
-import type { Call, Handlers } from "../replicated/ReplicatedService.ts"
+import type { Handlers, WhenFull } from "../replicated/ReplicatedService.ts"
 import * as Letters from "../services/partitions/letters.ts"
+import * as OfActors from "../services/stores/queue/ofActors.ts"
+import { letIn } from "../services/stores/rows.ts"
 import * as Admin from "./admin.ts"
 import * as Channels from "./Channels.ts"
 import type { Contract } from "./contract.ts"
-import { finish, nowOf, retry } from "./delivery.ts"
-import * as Outbox from "./Outbox.ts"
+import { retry } from "./delivery.ts"
+import * as Jobs from "./jobs/handlers.ts"
+import * as Lifecycle from "./jobs/lifecycle.ts"
+import * as Workers from "./jobs/procedures.ts"
+import * as Queues from "./jobs/queues.ts"
+import { nowOf } from "./Now.ts"
 import { type State, type Type, withSystem } from "./Type.ts"
-import { BucketOf } from "../replicated/machine/partitions/Placement.ts"
 
-type Procedures = Admin.Procedures | Letters.Procedures
+type Procedures = Admin.Procedures | Letters.Procedures | Workers.Procedures | OfActors.Procedures
 
-const senderIn = Schema.decodeUnknownOption(
-  Schema.Struct({ entry: Schema.TupleWithRest(Schema.Tuple([Schema.fromJsonString(Schema.Any)]), [Schema.Unknown]) }),
-)
+export const proceduresOf = (contract: Contract): RpcGroup.RpcGroup<Procedures> =>
+  Admin.Procedures.merge(Letters.Procedures, Workers.proceduresOf(contract), OfActors.Procedures)
 
-/** The end of a job goes to its actor, which may have moved while the job ran. */
-export const proceduresOf = ({ bucketOf }: Contract): RpcGroup.RpcGroup<Procedures> =>
-  Admin.Procedures.merge(Letters.Procedures).add(
-    Admin.Finish.annotate(BucketOf, (payload) => bucketOf(Option.getOrUndefined(senderIn(payload))?.entry[0])),
-  )
+/** These go on while a node is full: they end work that was accepted, or make room. */
+export const whenFull: WhenFull<Procedures> = {
+  _discard: letIn,
+  _claim: letIn,
+  _renew: letIn,
+  _report: letIn,
+  _finish: letIn,
+  _adopt: letIn,
+  _queueRetry: letIn,
+  _queueCancel: letIn,
+  _queuePurge: letIn,
+  "~letters.Drop": letIn,
+  "~letters.Realign": letIn,
+}
 
 export const handlersOf = (type: Type): Handlers<Procedures, State, never> => {
-  const entryAt = ({ system }: State, key: Outbox.EntryKey, { partition }: Call) =>
-    Option.getOrUndefined(Option.filter(Table.get(system.outbox, key), (entry) => type.isOwned(entry, partition)))
   return {
+    ...Jobs.handlersOf(type),
+    ...Queues.handlersOf(type),
     *_list(state, query, { partition }) {
       // The types of a range depend on those of its keys, which are erased here.
       const page = Table.page(state.actors, query as Table.Query<Table.Key, Table.Indexes> & Table.Paging)
@@ -48,20 +60,14 @@ export const handlersOf = (type: Type): Handlers<Procedures, State, never> => {
       }]
     },
     *_retry(state, { entry: key }, call) {
-      const entry = entryAt(state, key, call)
-      const next = entry && retry(state, entry, yield* nowOf(call))
-      return next === undefined ? [state, false] : [next, true]
+      const entry = type.entryAt(state, key, call.partition)
+      const outbox = entry && retry(state.system.outbox, entry, yield* nowOf(call))
+      return outbox === undefined ? [state, false] : [withSystem(state, { outbox }), true]
     },
     *_discard(state, { entry: key }, call) {
-      const [entry, { nowMs }] = [entryAt(state, key, call), yield* nowOf(call)]
+      const entry = type.entryAt(state, key, call.partition)
       if (entry === undefined) return [state, false]
-      return [withSystem(state, { outbox: Outbox.remove(state.system.outbox, entry, nowMs) }), true]
-    },
-    *_isRunning(state, { entry, id }, call) {
-      return [state, entryAt(state, entry, call)?.id === id]
-    },
-    *_finish(state, ending, call) {
-      return [yield* finish(type, state, ending, yield* nowOf(call)), undefined]
+      return [withSystem(state, { outbox: Lifecycle.discard(state.system.outbox, entry, yield* nowOf(call)) }), true]
     },
     *"~letters.Waiting"(state, { after, limit, range }) {
       return [state, Channels.waiting(state.system, range, after, limit)]

@@ -12,7 +12,7 @@ import { propsOf } from "../replicated/machine/annotations.ts"
 import * as Exact from "../replicated/machine/Exact.ts"
 import type { JsonCodec } from "../runtime/SchemaCodec.ts"
 import { resultProcedureOf } from "./admin.ts"
-import type { Entry, Outbox } from "./Outbox.ts"
+import { type Entry, isJob, type Outbox } from "./Outbox.ts"
 
 /** Why a codec refuses this JSON; `undefined` if it does not. */
 export const faultIn = (codec: JsonCodec<unknown>, json: string): string | undefined => {
@@ -39,10 +39,10 @@ export const faultOfJob = (worker: Reader | undefined, { payload, procedure }: E
   worker === undefined ? `"${procedure}" is no longer in the option "uses"` : worker.faultIn(payload)
 
 const faultOf = ({ actors, jobs }: Receivers, entry: Entry): string | undefined => {
-  const { id, isAwaited, payload, procedure, service } = entry
+  const { isAwaited, payload, procedure, service } = entry
   const procedures = actors.get(service)
   if (procedures === undefined) return `"${service}" is no longer in the option "uses"`
-  if (id !== undefined) {
+  if (isJob(entry)) {
     const isUnheard = isAwaited === true && !procedures.has(resultProcedureOf(procedure))
     return faultOfJob(jobs.get(procedure), entry) ?? (isUnheard ? 'it has no handler in "onResult"' : undefined)
   }

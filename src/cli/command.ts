@@ -30,7 +30,7 @@ import {
   traceCommand,
   workerCommand,
 } from "./command/tools.ts"
-import { queuesCommand, workflowsCommand } from "./command/work.ts"
+import { queuesCommand, workCommand, workflowsCommand } from "./command/work.ts"
 
 /** The command line. */
 export const synod = root.pipe(
@@ -41,6 +41,7 @@ export const synod = root.pipe(
       commands: [
         startCommand,
         serveCommand,
+        workCommand,
         keysCommand,
         membersCommand,
         protocolCommand,

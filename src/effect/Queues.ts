@@ -6,10 +6,10 @@
 import type { Effect } from "effect"
 import type { ReplicatedClient, TypedClient } from "../replicated/mod.ts"
 import type { Procedures } from "../services/stores/queue/admin.ts"
-import { Queues } from "../services/stores/queue/service.ts"
+import * as All from "../services/stores/queue/all.ts"
 
 export type { Procedures } from "../services/stores/queue/admin.ts"
 export * from "../services/stores/queue/operators.ts"
 
 /** A client of the procedures for operators. */
-export const client: Effect.Effect<TypedClient<Procedures>, never, ReplicatedClient> = Queues.client
+export const client: Effect.Effect<TypedClient<Procedures>, never, ReplicatedClient> = All.client

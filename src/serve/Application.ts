@@ -23,11 +23,11 @@ import type * as HttpRouter from "effect/http/HttpRouter"
 import { Timers } from "../internal/time/Timers.ts"
 import type { NodeId } from "../model/NodeId.ts"
 import { liveQueries } from "../replicated/client/live/sources.ts"
-import { placementOf } from "../replicated/machine/partitions/Placement.ts"
 import { InvalidReplica, ReplicatedClient, type ReplicatedClientService } from "../replicated/mod.ts"
 import * as Guards from "../replicated/replica/Guards.ts"
 import { Election, type ElectionError } from "../services/election/Election.ts"
 import { nameLength } from "../services/limits.ts"
+import { workers } from "../services/workers.ts"
 import type { Services } from "./services.ts"
 
 /** One run of a singleton. */
@@ -226,24 +226,23 @@ const campaign = Effect.fnUntraced(function* (name: string, work: Singleton, nod
   }
 }, (effect, name) => Effect.annotateLogs(effect, "singleton", name))
 
-/** The work of actors, such as their jobs, runs once per partition. So each partition elects its own master. */
-const campaignHere = Effect.fnUntraced(function* (name: string, work: Singleton, node: NodeId) {
-  const whole = yield* ReplicatedClient
-  const withWhole: Singleton = (run) => Effect.provideService(work(run), ReplicatedClient, whole)
-  yield* Effect.provideService(campaign(name, withWhole, node), ReplicatedClient, whole.partitions?.home ?? whole)
-})
+/** A worker needs no election, so it runs here until the node stops. */
+const keepWorking = (name: string, work: Singleton, node: NodeId) =>
+  Effect.scoped(Effect.suspend(() => work({ token: 0, node }))).pipe(
+    Effect.catchCause((cause) => Effect.logError("failed, and will start again", cause)),
+    Effect.andThen(Effect.sleep(maxPauseMs)),
+    Effect.forever,
+    Effect.annotateLogs("singleton", name),
+  )
 
 /** Takes part in running the singletons, from when the node is `ready` until the scope closes. */
 export const runSingletons: (
   singletons: { readonly [name: string]: Singleton },
   node: NodeId,
-  services?: Services,
   ready?: Effect.Effect<unknown>,
 ) => Effect.Effect<void, never, ReplicatedClient | Scope.Scope> = Effect.fnUntraced(
-  function* (singletons, node, services = [], ready = Effect.void) {
-    const ofActors = services.filter(placementOf).flatMap(({ singletons = {} }) => Object.keys(singletons))
-    const run = ([name, work]: [string, Singleton]) =>
-      (ofActors.includes(name) ? campaignHere : campaign)(name, work, node)
+  function* (singletons, node, ready = Effect.void) {
+    const run = ([name, work]: [string, Singleton]) => (workers.has(work) ? keepWorking : campaign)(name, work, node)
     const { after } = yield* Timers
     const tooLate = Effect.callback<void>((resume) => Effect.sync(after(stopMs, () => resume(Effect.void))))
     const all = Effect.forEach(Object.entries(singletons), run, { concurrency: "unbounded" })

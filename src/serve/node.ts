@@ -17,6 +17,7 @@ import * as Catalogs from "../replicated/machine/catalog.ts"
 import { Replica, ReplicatedClient } from "../replicated/mod.ts"
 import { problemWithServices } from "../replicated/replica/commands/manyLeaders.ts"
 import { LocalPartition } from "../replicated/replica/LocalPartition.ts"
+import { TakesJobs } from "../services/workers.ts"
 import { SqliteDisk } from "../storage/sqlite/serve.ts"
 import { Storage } from "../storage/Storage.ts"
 import {
@@ -179,11 +180,11 @@ export const routesOf = (options: Options, deferred: DeferredClient) =>
     : Effect.flatMap(Effect.flatten(RouterModule), ({ makeRouter }) => makeRouter(options, deferred))
 
 /** The author's background work. It starts last, and stops first. */
-const singletonsOf = ({ services, settings, singletons }: Options) =>
+const singletonsOf = ({ settings, singletons }: Options) =>
   singletons === undefined ? Layer.empty : Layer.effectDiscard(Replica.use(({ partition }) => {
     // A campaign that waits in a spare cluster would outlast its own lease.
     const ready = partition instanceof LocalPartition ? partition.hasBuckets : undefined
-    return runSingletons(singletons, settings.node, services, ready)
+    return Effect.provideService(runSingletons(singletons, settings.node, ready), TakesJobs, settings.workers === "all")
   }))
 
 /**

@@ -91,7 +91,7 @@ class Machine extends LeaderEvaluator {
   readonly #actors: ReadonlyArray<string>
   readonly #failures: Array<string>
   /** The ids of all jobs so far, each with its place. */
-  readonly #places = new Map<string | undefined, number>()
+  readonly #places = new Map<string, number>()
   readonly mailboxes: ReadonlyMap<string, Mailbox>
 
   constructor(tested: Services, run: (effect: Effect.Effect<unknown>) => void) {
@@ -141,9 +141,9 @@ class Machine extends LeaderEvaluator {
   }
 
   /** The jobs that have not ended, the oldest first. The outbox keeps no such order, so call this after each call. */
-  findJobs(): ReadonlyArray<Outbox.Entry> {
-    const jobs = this.#actors.flatMap((name) => [...this.outboxOf(name)]).filter(({ kind }) => kind === "job")
-    const placeOf = ({ id }: Outbox.Entry) => this.#places.get(id) ?? this.#places.size
+  findJobs(): ReadonlyArray<Outbox.Job> {
+    const jobs = this.#actors.flatMap((name) => [...this.outboxOf(name)]).filter(Outbox.isJob)
+    const placeOf = ({ id }: Outbox.Job) => this.#places.get(id) ?? this.#places.size
     jobs.sort((a, b) => placeOf(a) - placeOf(b) || a.number - b.number || (a.payload < b.payload ? -1 : 1))
     for (const job of jobs) this.#places.set(job.id, placeOf(job))
     return jobs
@@ -198,7 +198,7 @@ const clientOf = (machine: Machine): ReplicatedClientService => {
 const enqueued = <Payload, Success, Failure>(
   machine: Machine,
   { name, payload, result: results }: JobTypes<string, Payload, Success, Failure>,
-  job: Outbox.Entry,
+  job: Outbox.Job,
 ): EnqueuedJob<Payload, Success, Failure> => {
   const end = (ended: Result.Result<Success, Failure | JobFailed>) =>
     step(machine, (context) => {
@@ -210,7 +210,7 @@ const enqueued = <Payload, Success, Failure>(
       }
       const result = JSON.stringify(SchemaCodec.make(results).encode(ended))
       const error = Result.isFailure(ended) ? messageOf(ended.failure) : null
-      const payload = { entry: Outbox.keyOf(job), id: String(job.id), result, error }
+      const payload = { entry: Outbox.keyOf(job), id: job.id, result, error }
       machine.perform({ service: job.service, procedure: "_finish", payload }, context)
     })
   return {

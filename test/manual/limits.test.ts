@@ -1,6 +1,8 @@
 /** The manual's tables of limits, beside the `limits.ts` of each room. */
 import { readFileSync } from "node:fs"
 import { expect, it } from "vitest"
+import * as jobs from "../../src/actors/jobs/limits.ts"
+import { maxErrorLength } from "../../src/actors/limits.ts"
 import { maxLogBytes, minLogBytes } from "../../src/cli/backup/Archive.ts"
 import * as files from "../../src/cli/files/limits.ts"
 import { knobs } from "../../src/internal/knobs.ts"
@@ -108,6 +110,11 @@ const inCode = {
   "members per process": [groups.maxMembersPerProcess],
   "members per cluster": [groups.maxMembers],
   "processes per cluster": [groups.maxProcesses],
+  "the payload of [a job](jobs.md)": [jobs.maxPayloadBytes],
+  "its result, or a declared error": [jobs.maxReportBytes],
+  "its last error": [maxErrorLength],
+  "the lease of an attempt": [jobs.leaseMs],
+  "lost attempts": [jobs.maxLosses, jobs.maxSharedLosses],
   "lease of a process": [groups.minLeaseMs, groups.maxLeaseMs],
   "name of a group or member": [groups.maxNameLength],
 }

@@ -33,6 +33,7 @@ export const runners: ReadonlyArray<readonly [line: RegExp, runner: string]> = [
   [/^synod start --protocol mencius$/, "test/manual/many-leaders.system.test.ts"],
   [/^synod (members|protocol)\b/, "test/manual/members.system.test.ts"],
   [/^(deno task certificates|cat new\/authority\.pem) /, "test/cli/tls.system.test.ts"],
+  [/^synod work /, "test/actors/jobs/work.system.test.ts"],
   [/^synod compare\b/, "test/cli/compare.test.ts"],
   [/^OTEL_\w+=/, "test/serve/observability/openTelemetry.test.ts"],
   [/^kubectl |^sed .* kubernetes\.yaml /, "test/kubernetes/operating.kubernetes.test.ts"],

@@ -102,7 +102,7 @@ export const rooms: ReadonlyArray<Room> = [
   room("replicated", wings),
   room("atom", ["replicated/client", "model"]),
   room("services", [...services, ...protocols, "encodings", "closures"]),
-  room("actors", ["effect", ...services, "runtime", "model"]),
+  room("actors", ["effect", ...services, "runtime", "model", "internal/time", "modules of Node"]),
   room("root entry", ["actors", ...services, ...contracts], { files: /^src\/mod\.ts$/ }),
   room("manifest", [], { files: /^package\.json$/ }),
   room("serve", [...services, ...protocols, "trace", "internal", "log formats", "manifest"]),

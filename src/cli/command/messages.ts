@@ -53,6 +53,6 @@ export const messagesCommand = Command.make("messages").pipe(
     list,
     forOne("show", "Prints one with its payload and its whole error"),
     retry,
-    forOne("discard", "Deletes one for good. Those behind it go on. A job that runs is not interrupted"),
+    forOne("discard", "Deletes one for good. Those behind it go on. A job that runs is interrupted"),
   ]),
 )

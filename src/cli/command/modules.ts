@@ -64,6 +64,7 @@ export const transactions = lazy<typeof import("../transactions.ts")>(() =>
   import("../transactions.ts" satisfies string)
 )
 export const work = lazy<typeof import("../work/Store.ts")>(() => import("../work/Store.ts" satisfies string))
+export const workers = lazy<typeof import("../work/workers.ts")>(() => import("../work/workers.ts" satisfies string))
 export const workflows = lazy<typeof import("../work/workflows.ts")>(() =>
   import("../work/workflows.ts" satisfies string)
 )

@@ -1,10 +1,10 @@
 /**
- * `synod workflows` and `synod queues`: see and mend the work of an Effect application.
+ * `synod workflows` and `synod queues` see and mend the work of an application, and `synod work` runs its jobs.
  *
  * @module
  */
-import { Effect, Option, Record } from "effect"
-import { Command, Flag } from "effect/cli"
+import { Config, Effect, Option, Record } from "effect"
+import { Argument, Command, Flag } from "effect/cli"
 import { Rejected } from "../../replicated/client/errors.ts"
 import { saysNoProcedure, saysNoService } from "../../replicated/wire/wording.ts"
 import * as Jobs from "../../services/stores/queue/operators.ts"
@@ -140,6 +140,21 @@ export const queuesCommand = queues.overview.pipe(Command.withSubcommands([
   queues.list,
   queues.forOne("show", "Prints a job with its value and its last error"),
   queues.forOne("retry", "Makes a delayed or failed job ready now. A failed one gets all its attempts again"),
-  queues.forOne("cancel", "Makes a job fail. A worker that runs it is not interrupted"),
+  queues.forOne("cancel", "Makes a job fail. Its worker is interrupted only if it is the job of an actor"),
   queues.purge,
 ]))
+
+export const workCommand = Command.make(
+  "work",
+  {
+    access: client.access,
+    log: Flag.Literals("log", ["text", "json"]).pipe(
+      Flag.withMetavar("FORMAT"),
+      Flag.withDescription("The format of log lines: text or json [env: SYNOD_LOG] (default: text)"),
+      Flag.withFallbackConfig(Config.withDefault(Config.Literals(["text", "json"], "SYNOD_LOG"), "text")),
+    ),
+    jobs: argument("job", "The names of the jobs to run (default: all)").pipe(Argument.variadic()),
+  },
+  ({ access, jobs, log }) =>
+    asClient({ access, operatorToken: Option.none() }, Effect.flatMap(Modules.workers, ({ work }) => work(jobs, log))),
+).pipe(Command.withDescription("Runs the jobs of this program's actors in this process, for all partitions"))

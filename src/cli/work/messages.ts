@@ -6,7 +6,7 @@
 import { Effect, Option, Result, Stream } from "effect"
 import { createHash } from "node:crypto"
 import { contractOf } from "../../actors/admin.ts"
-import { type Entry, keyOf } from "../../actors/Outbox.ts"
+import { type Entry, keyOf, type Variant, variantOf } from "../../actors/Outbox.ts"
 import { counted } from "../../internal/counted.ts"
 import type { Partition } from "../../model/Partition.ts"
 import type { Cursor } from "../../model/Table.ts"
@@ -90,12 +90,21 @@ const idOf = ({ entry, type }: Found): string =>
   createHash("sha256").update(JSON.stringify([type, keyOf(entry)])).digest("hex").slice(0, 12)
 
 /** A failed entry no longer says whether it was a timer. That is tried again as a message. */
-const kindOf = ({ id, kind }: Entry): string => id !== undefined ? "job" : kind === "timer" ? kind : "message"
+const kinds: Record<Variant["_tag"], string> = {
+  Message: "message",
+  Scheduled: "message",
+  FailedMessage: "message",
+  Timer: "timer",
+  Job: "job",
+  FailedJob: "job",
+}
+
+const kindOf = (entry: Entry): string => kinds[variantOf(entry)._tag]
 
 const stateOf = ({ fault, kind }: Entry): string => kind === "failed" ? kind : fault === undefined ? "waiting" : "stuck"
 
 const describe = (found: Found) => {
-  const { entry, entry: { actor, dateMs, fault, kind, lane, procedure, service }, type } = found
+  const { entry, entry: { actor, dateMs, fault, kind, lane, procedure, progress, service }, type } = found
   const [json, isJob] = [JSON.parse(entry.payload), kindOf(entry) === "job"]
   return {
     id: idOf(found),
@@ -106,8 +115,8 @@ const describe = (found: Found) => {
     procedure,
     timer: kind === "timer" ? lane : null,
     due: dateMs === null ? null : new Date(dateMs).toJSON(),
-    attempts: fault?.attempts ?? 0,
-    error: fault?.error ?? null,
+    attempts: progress?.attempts ?? fault?.attempts ?? 0,
+    error: fault?.error ?? progress?.error ?? null,
     payload: isJob ? json : json.payload,
   }
 }

@@ -4,8 +4,8 @@
  * @module
  */
 import { Effect } from "effect"
+import * as All from "../../services/stores/queue/all.ts"
 import type { Job, JobState } from "../../services/stores/queue/operators.ts"
-import { Queues } from "../../services/stores/queue/service.ts"
 import { ageOf, fieldsOf, print, startOf } from "../output.ts"
 import type { Filter, Store } from "./Store.ts"
 
@@ -23,19 +23,19 @@ const cellsOf = ({ ageMs, attempts, id, lastError, queue, state }: Job): Readonl
   startOf(lastError),
 ]
 
-/** The service of queues. */
+/** The service of queues, and the jobs of actors. */
 export const store: Store<JobState> = {
   head: ["queue", "id", "state", "age", "attempts", "last error"],
   count: Effect.fnUntraced(function* (filter) {
-    const { next, tallies } = yield* (yield* Queues.client).Count(withQueue(filter))
+    const { next, tallies } = yield* All.count(withQueue(filter))
     return { items: tallies.map(({ queue: name, ...rest }) => ({ name, ...rest })), next }
   }),
   list: Effect.fnUntraced(function* (filter) {
-    const { jobs, next } = yield* (yield* Queues.client).List(withQueue(filter))
+    const { jobs, next } = yield* All.list(withQueue(filter))
     return { items: jobs.map((value) => ({ value, cells: cellsOf(value) })), next }
   }),
   show: Effect.fnUntraced(function* (queue, id) {
-    const { json, ...job } = yield* (yield* Queues.client).Show({ queue, id })
+    const { json, ...job } = yield* All.show({ queue, id })
     const { ageMs, attempts, lastError, state } = job
     yield* print(
       { ...job, value: json && JSON.parse(json) },
@@ -43,12 +43,12 @@ export const store: Store<JobState> = {
     )
   }),
   retry: Effect.fnUntraced(function* (queue, id) {
-    yield* (yield* Queues.client).Retry({ queue, id })
+    yield* All.retry({ queue, id })
     yield* print({ queue, id }, "the job is ready")
   }),
   cancel: Effect.fnUntraced(function* (queue, id) {
-    yield* (yield* Queues.client).Cancel({ queue, id })
+    yield* All.cancel({ queue, id })
     yield* print({ queue, id }, "the job is cancelled, and counts as failed")
   }),
-  purge: (filter) => Effect.flatMap(Queues.client, ({ Purge }) => Purge(withQueue(filter))),
+  purge: (filter) => All.purge(withQueue(filter)),
 }

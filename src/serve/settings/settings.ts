@@ -36,6 +36,7 @@ export interface Settings {
   readonly variants: "needed" | "all"
   readonly viewService: ReadonlyArray<string>
   readonly serves: "services" | "views"
+  readonly workers: "all" | "none"
   readonly partition: number
   readonly clusters: Option.Option<string>
   readonly clusterTokens: Option.Option<Redacted.Redacted>
@@ -155,6 +156,10 @@ export const settings: { readonly [Name in keyof Settings]: Setting<Settings[Nam
   serves: setting(
     "services; or views, to run the view service for other clusters in place of the program's own services, routes and singletons",
     withDefault("KIND", Schema.Literals(["services", "views"]), "services"),
+  ),
+  workers: setting(
+    "all; or none, so that this node runs no jobs, and leaves them to other nodes and to synod work",
+    withDefault("KIND", Schema.Literals(["all", "none"]), "all"),
   ),
   partition: setting(
     "The number of this cluster among the partitions. With any other than 0, it serves nobody until synod partitions split gives it actors",

@@ -28,12 +28,17 @@ const drawStep = (dice: Dice, range: Range, id: string, depth: number): Step => 
     case "Every":
       return { _tag: "Timer", name, afterMs: afterMs + 400, repeats: true, order: { id, steps: [], fails: false } }
     case "Cancel":
-      return { _tag: "Cancel", name }
+      return { _tag: range === "all" && dice.isDrawn(0.5) ? "CancelJobs" : "Cancel", name }
     case "Fill":
       return { _tag: "Fill", count: range === "all" ? dice.oneOf(5, 64, 140, 140) : 5 }
     case "Job": {
-      const errand = { id, failures: dice.oneOf(0, 0, 1, 2), isDoomed: dice.isDrawn(0.1) }
-      if (range === "all") return { _tag: "Enqueue", errand, orderBy: dice.oneOf(null, 0, 0, 1) }
+      const errand = {
+        id,
+        failures: dice.oneOf(0, 0, 1, 2),
+        isDoomed: dice.isDrawn(0.1),
+        takesMs: dice.oneOf(20, 20, 20, 800),
+      }
+      if (range === "all") return { _tag: "Enqueue", errand, orderBy: dice.oneOf(null, 0, 0, 1), name }
     }
   }
   return { _tag: "Send", to: placeOf(dice), afterMs: null, order: order() }

@@ -23,6 +23,10 @@ interface Debt {
   /** The debts of one lane must be paid in their order. */
   readonly lane?: string
   readonly result?: string
+  /** The name of a job, and how many of its attempts fail. */
+  readonly job?: { readonly name: string; readonly failures: number }
+  /** Set if its actor has cancelled a job before its result came. The job may have ended by then. */
+  mayBeCancelled?: boolean
 }
 
 interface Timer {
@@ -40,7 +44,8 @@ export class Judge {
   readonly violations: Array<string> = []
   readonly judged = Object.fromEntries(
     ["a call", "a transaction", "a message", "a dated message", "a timer", "a repeated timer", "a direct call"]
-      .concat(["a failure", "a job", "an ordered job", "the delete of many rows"]).map((what) => [what, 0]),
+      .concat(["a failure", "a job", "an ordered job", "a cancelled job", "a lost attempt", "the delete of many rows"])
+      .map((what) => [what, 0]),
   )
   readonly #orders: ReadonlyMap<string, Order>
   readonly #debts = new Map<string, Debt>()
@@ -100,11 +105,18 @@ export class Judge {
         } else if (step._tag === "Timer" || step._tag === "Cancel") {
           this.#unset(timers, step.name)
           if (step._tag === "Timer") timers.set(step.name, { step, dueMs: note.dateMs + step.afterMs })
-        } else this.#owe(place, step, note.dateMs)
+        } else if (step._tag === "CancelJobs") this.#cancel(at, step.name)
+        else this.#owe(place, step, note.dateMs)
       }
     }
     for (const { dueMs, step: { order } } of timers.values()) {
       if (!this.#isWaiting(order.id, { at, dueMs, fails: order.fails })) this.#violated(order.id, "of a timer was lost")
+    }
+  }
+
+  #cancel(at: string, name: string): void {
+    for (const [id, debt] of this.#debts) {
+      if (debt.at === at && debt.job?.name === name && !this.#arrivals.has(id)) debt.mayBeCancelled = true
     }
   }
 
@@ -127,10 +139,15 @@ export class Judge {
   #owe(place: Place, step: Extract<Step, { _tag: "Send" | "Call" | "Enqueue" }>, dateMs: number): void {
     const from = nameOf(place)
     if (step._tag === "Enqueue") {
-      const { errand: { id, isDoomed }, orderBy } = step
+      const { errand: { failures, id, isDoomed }, name, orderBy } = step
       this.#count(orderBy === null ? "a job" : "an ordered job")
       const result = isDoomed ? "doomed" : id
-      this.#debts.set(id, { at: from, result, ...orderBy !== null && { lane: `${from} ${orderBy}` } })
+      this.#debts.set(id, {
+        at: from,
+        result,
+        job: { name, failures },
+        ...orderBy !== null && { lane: `${from} ${orderBy}` },
+      })
     } else if (step._tag === "Call") {
       this.#count("a direct call")
       if (!step.order.fails) this.#debts.set(step.order.id, { at: nameOf(partnerOf(place)) })
@@ -149,8 +166,16 @@ export class Judge {
   }
 
   #checkWorkers(): void {
-    const tried = new Set(this.#ending.diaries.get("workers/0")?.map(({ id }) => id))
-    for (const id of tried) if (!this.#debts.has(id)) this.#violated(id, "ran as a job, which nobody has enqueued")
+    const begun = new Set<string>()
+    for (const note of this.#ending.diaries.get("workers/0") ?? []) {
+      if (note._tag !== "Tried") continue
+      const { attempt, id } = note
+      const job = this.#debts.get(id)?.job
+      if (job === undefined) this.#violated(id, "ran as a job, which nobody has enqueued")
+      else if (attempt > job.failures + 1) this.#count("a lost attempt")
+      if (begun.has(`${id} ${attempt}`)) this.#violated(id, `had two attempts with the number ${attempt}`)
+      begun.add(`${id} ${attempt}`)
+    }
   }
 
   #checkDebts(): void {
@@ -164,7 +189,14 @@ export class Judge {
       const { note, place } = arrival
       if (arrival.at !== at) this.#violated(id, `for ${at} arrived at ${arrival.at}`)
       if (note._tag === "Ran" && note.dateMs < dueMs) this.#violated(id, `arrived ${dueMs - note.dateMs} ms early`)
-      if (note._tag === "Ended" && note.result !== result) this.#violated(id, `ended with "${note.result}"`)
+      // A cancelled job that waits for others does not wait with its result.
+      if (note._tag === "Ended" && note.result === "Cancelled" && debt.mayBeCancelled) {
+        this.#count("a cancelled job")
+        continue
+      }
+      // Any job may meet three crashes.
+      const isLost = note._tag === "Ended" && note.result === "Lost"
+      if (note._tag === "Ended" && note.result !== result && !isLost) this.#violated(id, `ended with "${note.result}"`)
       if (lane === undefined) continue
       if (place < (latest.get(lane) ?? 0)) this.#violated(id, `overtook an earlier one of the lane "${lane}"`)
       latest.set(lane, place)

@@ -25,14 +25,15 @@ export interface Order {
 }
 const order = Schema.suspend((): Schema.Codec<Order> => Order)
 
-/** Its worker fails in the first attempts, and then dies if the job is doomed. */
-const Errand = Schema.Struct({ id: String, failures: Int, isDoomed: Boolean })
+/** Its worker fails in the first attempts, and then dies if the job is doomed. A long attempt is often lost in a crash. */
+const Errand = Schema.Struct({ id: String, failures: Int, isDoomed: Boolean, takesMs: Int })
 
 export const Step = Schema.TaggedUnion({
   Send: { to: Place, afterMs: Schema.NullOr(Int), order },
   Timer: { name: String, afterMs: Int, repeats: Boolean, order },
   Cancel: { name: String },
-  Enqueue: { errand: Errand, orderBy: Schema.NullOr(Int) },
+  Enqueue: { errand: Errand, orderBy: Schema.NullOr(Int), name: String },
+  CancelJobs: { name: String },
   Call: { order },
   Fill: { count: Int },
   Delete: {},
@@ -45,7 +46,7 @@ const Order: Schema.Codec<Order> = Schema.Struct({ id: String, steps: Schema.Arr
 export const Note = Schema.TaggedUnion({
   Ran: { id: String, dateMs: Schema.Finite, runs: Int, rows: Int },
   Ended: { id: String, result: String },
-  Tried: { id: String },
+  Tried: { id: String, attempt: Int },
 })
 export type Note = typeof Note.Type
 
@@ -79,9 +80,9 @@ export const Work = Job.make("Work", {
   success: String,
   retry: Schedule.spaced("300 millis"),
   concurrency: 4,
-  run: Effect.fnUntraced(function* ({ failures, id, isDoomed }, { attempt }) {
-    yield* (yield* Diary.client)("workers/0").Write({ note: { _tag: "Tried", id } })
-    yield* Effect.sleep(20)
+  run: Effect.fnUntraced(function* ({ failures, id, isDoomed, takesMs }, { attempt }) {
+    yield* (yield* Diary.client)("workers/0").Write({ note: { _tag: "Tried", id, attempt } })
+    yield* Effect.sleep(takesMs)
     if (attempt <= failures) return yield* Effect.fail("flaky")
     return isDoomed ? yield* Effect.die(new Error("doomed")) : id
   }),
@@ -121,7 +122,9 @@ const take = (step: Step, place: Place, self: Self): Effect.Effect<unknown, neve
     case "Cancel":
       return self.cancel(step.name)
     case "Enqueue":
-      return Work.enqueue(step.errand, { orderBy: step.orderBy ?? undefined })
+      return Work.enqueue(step.errand, { orderBy: step.orderBy ?? undefined, name: step.name })
+    case "CancelJobs":
+      return Work.cancel(step.name)
     case "Call":
       return Effect.ignore(actors[partnerOf(place).side].local(place.key).Do(step))
     case "Fill":
@@ -155,7 +158,7 @@ const implement = (side: Side, { deaf, hasJobs = true, isIndexed = false }: Vers
     handlers: { Do: carryOut, Take: carryOut },
     onResult: !hasJobs ? {} : {
       Work: ({ payload: { id }, result }, { key }) =>
-        write(key, { _tag: "Ended", id, result: Result.getOrElse(result, ({ message }) => message) }),
+        write(key, { _tag: "Ended", id, result: Result.getOrElse(result, ({ message, reason }) => reason ?? message) }),
     },
   })
 }

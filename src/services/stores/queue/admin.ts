@@ -57,12 +57,15 @@ const counter: Counter<State, JobState, Tally> = {
   tallyOf,
 }
 
-export const gauges: ReplicatedService.Gauges<State> = {
+/** The gauges of any service that keeps jobs. */
+export const gaugesOf = <S>(counter: Counter<S, JobState, Tally>): ReplicatedService.Gauges<S> => ({
   synod_queue_jobs: countGauge(counter, "jobs of a queue in a state"),
   synod_queue_oldest_seconds: ageGauge(counter, "how long the oldest job has waited for a worker, or 0", ["ready"]),
-}
+})
 
-const jobOf = (element: Element, now: Now): Job => ({
+export const gauges: ReplicatedService.Gauges<State> = gaugesOf(counter)
+
+export const jobOf = (element: Element, now: Now): Job => ({
   queue: element.queue,
   id: element.id,
   state: stateOf(element),

@@ -6,9 +6,10 @@
 import { Schema } from "effect"
 import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
-import { NonTransactional } from "../../../replicated/machine/annotations.ts"
+import { NonTransactional, ReadOnly } from "../../../replicated/machine/annotations.ts"
 import { maxReasonLength } from "../../limits.ts"
 import { Embedded, Millis } from "../rows.ts"
+import { Job } from "./operators.ts"
 
 /** A node is full, so the reason of a failure is not kept. `Settle` ends the attempt without one. */
 export class NoRoom extends Schema.TaggedError<NoRoom>()("NoRoom", {}) {}
@@ -61,6 +62,10 @@ export const Procedures = RpcGroup.make(
     payload: { ended: Schema.Literals(["Completed", "Failed"]), ageMs: Millis },
     success: Schema.Natural,
   }),
+  // Removes an element unless it is running, and says what it was.
+  Rpc.make("Withdraw", { payload: { queue, id }, success: Schema.NullOr(Job) }),
+  // The ids of the latest delayed, failed and ready elements. Unlike `List`, it does not depend on the time.
+  Rpc.make("Backlog", { payload: { queue }, success: Schema.Array(id) }).annotate(ReadOnly, true),
   // The older forms of `Add` and `Claim`.
   Rpc.make("Offer", offering(Schema.String)),
   Rpc.make("Take", taking(Schema.String)),

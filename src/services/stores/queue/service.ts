@@ -5,7 +5,7 @@
  *
  * @module
  */
-import { Clock, Effect, Metric, Schema } from "effect"
+import { Clock, Effect, Metric, Option, Schema } from "effect"
 import type * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Table from "../../../model/Table.ts"
 import { NonTransactional } from "../../../replicated/machine/annotations.ts"
@@ -39,8 +39,8 @@ type Handler<Tag extends string> = ReplicatedService.Handler<State, Extract<Rpcs
 const counter = (name: string, description: string) => (queue: string) =>
   Metric.update(Metric.counter(name, { description, incremental: true, attributes: { queue } }), 1)
 
-const countFailure = counter("synod_queue_failures_total", "Attempts at a job that failed.")
-const countLostLease = counter("synod_queue_lost_leases_total", "Jobs that were taken from a silent worker.")
+export const countFailure = counter("synod_queue_failures_total", "Attempts at a job that failed.")
+export const countLostLease = counter("synod_queue_lost_leases_total", "Jobs that were taken from a silent worker.")
 
 function* add(...[state, { delayMs, replacesEnded, ...offered }, call]: Parameters<Handler<"Add">>) {
   const known = find(state.elements, keyOf(offered.queue, offered.id))
@@ -122,6 +122,17 @@ const handlers: ReplicatedService.Handlers<Rpcs, State, string> = {
     const element = heldWith(state.elements, ticket)
     if (element === undefined) return [state, undefined]
     return yield* settle(state, { ...element, lastError: reason }, outcome, yield* nowOf(call))
+  },
+  *Withdraw(state, { id, queue }, call) {
+    const element = find(state.elements, keyOf(queue, id))
+    if (element === undefined) return [state, null]
+    const job = Admin.jobOf(element, yield* nowOf(call))
+    return [job.state === "running" ? state : { ...state, elements: without(state.elements, [element]) }, job]
+  },
+  *Backlog(state, { queue }) {
+    const lastIn = (stage: "delayed" | "failed" | "ready") =>
+      Option.toArray(Table.first(state.elements, { index: "queue", prefix: [queue, stage], reverse: true }))
+    return [state, [...lastIn("delayed"), ...lastIn("failed"), ...lastIn("ready")].map(({ id }) => id)]
   },
   *Sweep(state, { ageMs, ended }, call) {
     const latestMs = dateMsOf(yield* nowOf(call)) - ageMs

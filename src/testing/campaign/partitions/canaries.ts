@@ -58,7 +58,9 @@ export const CanaryServer = Actor.implement(Canary, {
       yield* Effect.all([self.lines.set(line), self.latest.set(line), self.latest.remove(count - 1)])
       if (way === "message") yield* Canary.send(to).Add(echoOf(order))
       if (way === "timer") yield* self.timer(text, { after: afterMs }).Add(echoOf(order))
-      if (way === "job") yield* Wait.enqueue(order)
+      // A cancelled job has its echo too.
+      if (count % 5 === 0) yield* Wait.cancel("wait")
+      if (way === "job") yield* Wait.enqueue(order, { name: "wait", orderBy: count % 2 === 0 ? to : undefined })
       return count
     },
     AddOnce: (order, self) => Canary.send(self.key).Add({ ...order }),

@@ -28,11 +28,11 @@ export const drawEnding = (replay: Replay, results: ReadonlyArray<Procedure>, di
   const { payload, procedure, service } = drawn
   // Only the service of an actor takes results.
   const { outbox } = (replay.instanceOf(service).value as State).system
-  const running = [...outbox].filter((entry) =>
-    entry.kind === "job" && resultProcedureOf(entry.procedure) === procedure && Outbox.isFirst(outbox, entry)
+  const running = [...outbox].filter(Outbox.isJob).filter((entry) =>
+    resultProcedureOf(entry.procedure) === procedure && Outbox.isFirst(outbox, entry)
   )
   const job = running[dice.below(running.length)]
-  if (job?.id === undefined) return undefined
+  if (job === undefined) return undefined
   const result = JSON.stringify(decodeResult(payload).payload.result)
   return { service, procedure: "_finish", payload: { entry: Outbox.keyOf(job), id: job.id, result, error: null } }
 }

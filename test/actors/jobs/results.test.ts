@@ -5,8 +5,8 @@ import { Workflow } from "effect/workflow"
 import { type Actor, Job } from "@synod/synod"
 import { WorkflowEngine, WorkflowJob } from "@synod/synod/effect"
 import { TestCluster } from "@synod/synod/testing"
-import { keyOf } from "../../src/actors/Outbox.ts"
-import { admin, entries, Inbox, inbox, inCluster, Refused, room, run, textsOf } from "./fixture.ts"
+import { keyOf } from "../../../src/actors/Outbox.ts"
+import { admin, entries, Inbox, inbox, inCluster, Refused, room, run, textsOf } from "../fixture.ts"
 
 /** A job whose attempts a test can see. Texts that begin with "dead" fail. */
 const hook = (options: { concurrency?: number; work?: Effect.Effect<void> } = {}) => {

@@ -1,0 +1,225 @@
+/**
+ * Takes the jobs of one name from one partition, as long as there is room for them.
+ *
+ * The leases in the outboxes count against `concurrency`, so any number of workers may claim at once. Where several types of actor
+ * use a job, no claim sees all leases. So a worker counts them after its claim, and gives back what is too much. Of two claims at
+ * once, the later one sees both.
+ *
+ * @module
+ */
+import { Array as Arr, Clock, Effect, Fiber, Order, Random } from "effect"
+import { monotonicMs } from "../../internal/time/monotonicMs.ts"
+import type { Feed, Feeds } from "./Feed.ts"
+import { Lease } from "./Lease.ts"
+import type { Claim, Claimed, Demand } from "./procedures.ts"
+import type { Runner } from "./Runner.ts"
+
+/** How long a feed rests after a claim in vain. It doubles each time, until the feed has news. */
+const minRestMs = 50
+const maxRestMs = 5000
+
+/** A worker with slow attempts waits up to this long before a claim, so that workers with fewer of them get their share. */
+const maxCourtesyMs = 20
+
+/** A pause that has not ended so long after its date needs a claim to end it. */
+const overdueMs = 1000
+
+/** The end of an attempt, and whether it has made the next job of its lane ready. */
+interface End {
+  readonly freesLane: boolean
+}
+
+/** The live query may take a while to show an end, and a claim checks the room anyway. */
+const afterEnd = (demand: Demand, { freesLane }: End): Demand => ({
+  ...demand,
+  isReady: demand.isReady || freesLane,
+  running: Math.max(0, demand.running - 1),
+})
+
+/** What a worker remembers of a feed. */
+interface Line {
+  readonly feed: Feed
+  /** The actor that has had the last turn. */
+  after: string
+  /** Set after a claim, until the live query answers again or `atMs` has come. */
+  check: { readonly heard: Demand; readonly atMs: number; readonly isResting: boolean } | undefined
+  restMs: number
+  /** The attempts that have ended since the latest claim was sent. Its answer does not know of them. */
+  ends: Array<End>
+}
+
+const sum = (numbers: ReadonlyArray<number>): number => numbers.reduce((a, b) => a + b, 0)
+
+export class Claimer {
+  /** The one that has waited longest for a claim comes first. */
+  private lines: ReadonlyArray<Line>
+  /** The attempts of this worker in this partition, and how long the latest one took. */
+  private held = 0
+  private attemptMs = Infinity
+  private wasTrial = false
+  private readonly feeds: Feeds
+  private readonly runner: Runner
+  private readonly node: string | null
+  private readonly clock: Clock.Clock
+
+  /** Runs until it is interrupted. The attempts go on after that. */
+  static readonly run = (runner: Runner, feeds: Feeds, node: string | null) =>
+    Effect.flatMap(Clock.Clock, (clock) => {
+      const claimer = new Claimer(runner, feeds, node, clock)
+      return Effect.forever(claimer.step())
+    })
+
+  private constructor(runner: Runner, feeds: Feeds, node: string | null, clock: Clock.Clock) {
+    this.lines = feeds.all.map((feed) => ({ feed, after: "", check: undefined, restMs: minRestMs, ends: [] }))
+    this.feeds = feeds
+    this.runner = runner
+    this.node = node
+    this.clock = clock
+  }
+
+  private step() {
+    return Effect.gen({ self: this }, function* () {
+      // The reports of the attempts that have just ended go first, and then share a slot of the log with the claim.
+      yield* Effect.yieldNow
+      this.feeds.news.closeUnsafe()
+      for (const line of this.lines) this.endCheck(line)
+      const [line, ...rivals] = this.waitingLines()
+      if (line === undefined) return yield* this.awaitNews()
+      this.lines = [...this.lines.filter((other) => other !== line), line]
+      const { isReady, suspectMs } = line.feed.demand
+      this.wasTrial = suspectMs !== null && !(isReady && this.wasTrial)
+      const claimed = this.wasTrial ? this.holdTrial(line) : this.claimReady(line, 1 + rivals.length)
+      yield* Effect.catchCause(claimed, (cause) => {
+        this.beginCheck(line, line.feed.heard, true)
+        return line.feed.complain(cause)
+      })
+    })
+  }
+
+  private get room(): number {
+    return this.runner.work.concurrency - sum(this.lines.map(({ feed }) => feed.demand.running))
+  }
+
+  /** The lines that are worth a claim, those with fewer running attempts first. */
+  private waitingLines(): ReadonlyArray<Line> {
+    const isElsewhere = this.node !== null &&
+      this.lines.some(({ feed: { demand } }) => demand.node !== null && demand.node !== this.node)
+    const hasRoom = this.room > 0 && !isElsewhere
+    const waiting = this.lines.filter((line) => {
+      const { isReady, suspectMs } = line.feed.demand
+      return line.check?.isResting !== true &&
+        (hasRoom && (isReady || suspectMs !== null) || this.untilOverdueMs(line) <= 0)
+    })
+    return Arr.sortWith(waiting, ({ feed }) => feed.demand.running, Order.Number)
+  }
+
+  private untilOverdueMs({ feed: { demand } }: Line): number {
+    return (demand.pausedUntilMs ?? Infinity) + overdueMs - this.clock.currentTimeMillisUnsafe()
+  }
+
+  private awaitNews(): Effect.Effect<unknown> {
+    const waitsMs = this.lines.map((line) =>
+      line.check === undefined ? this.untilOverdueMs(line) : line.check.atMs - monotonicMs(this.clock)
+    )
+    const waitMs = Math.min(...waitsMs)
+    const { news } = this.feeds
+    return waitMs === Infinity ? news.await : Effect.timeoutOption(news.await, Math.max(1, Math.ceil(waitMs)))
+  }
+
+  /** A live query skips a change that is undone at once. So what a claim has answered counts only for a while. */
+  private beginCheck(line: Line, heard: Demand, isResting: boolean): void {
+    line.check = { heard, atMs: monotonicMs(this.clock) + (isResting ? line.restMs : minRestMs), isResting }
+    line.restMs = isResting ? Math.min(2 * line.restMs, maxRestMs) : minRestMs
+  }
+
+  private endCheck(line: Line): void {
+    const { check, feed } = line
+    if (check === undefined || (check.heard === feed.heard && monotonicMs(this.clock) < check.atMs)) return
+    if (check.heard !== feed.heard) line.restMs = minRestMs
+    line.check = undefined
+    feed.demand = feed.heard
+  }
+
+  /** Quick attempts are not worth sharing, so their worker takes all the room at once. */
+  private claimReady(line: Line, lines: number) {
+    return Effect.gen({ self: this }, function* () {
+      const courtesyMs = Math.min(maxCourtesyMs, this.attemptMs / 10)
+      const isQuick = courtesyMs < maxCourtesyMs / 4
+      if (!isQuick && this.held > 0) yield* Effect.sleep(courtesyMs * this.held / this.runner.work.concurrency)
+      const count = () => Math.ceil(Math.max(0, this.room) / lines / (isQuick ? 1 : 2))
+      yield* this.runner.trials.admit(Effect.suspend(() => this.claim(line, count(), "ready")))
+    })
+  }
+
+  /** It asks first, since a trial must not hold up its process for a partition that is down. */
+  private holdTrial(line: Line) {
+    return Effect.gen({ self: this }, function* () {
+      const { feed, feed: { heard } } = line
+      const { suspectMs } = feed.demand = yield* feed.local._demand({ job: this.runner.work.name })
+      if (suspectMs === null) return this.beginCheck(line, heard, false)
+      yield* this.runner.trials.hold(
+        suspectMs,
+        (isAlone) => Effect.map(this.claim(line, 1, isAlone ? "suspect alone" : "suspect"), Fiber.awaitAll),
+      )
+    })
+  }
+
+  /** It cannot be interrupted, because jobs that were claimed and not begun would count as lost. */
+  private claim(line: Line, count: number, wants: Claim["wants"]) {
+    return Effect.uninterruptible(Effect.gen({ self: this }, function* () {
+      const { clock, node, runner: { work: { concurrency, name: job } } } = this
+      const { feed } = line
+      const others = this.lines.filter((other) => other !== line).map((other) => other.feed)
+      const left = Math.max(0, concurrency - sum(others.map(({ demand }) => demand.running)))
+      const sentMs = monotonicMs(clock)
+      line.ends = []
+      const answer = yield* feed.local._claim({ job, count, concurrency: left, wants, after: line.after, node })
+      const leaseOf = ({ held }: Claimed) => new Lease(held, feed.owner, clock, sentMs)
+      const excess = answer.jobs.length === 0
+        ? 0
+        : answer.demand.running + (yield* this.runningIn(others)) - concurrency
+      const [kept, returned] = Arr.splitAt(answer.jobs, Math.max(0, answer.jobs.length - Math.max(0, excess)))
+      line.after = answer.after
+      feed.demand = line.ends.reduce(afterEnd, answer.demand)
+      this.beginCheck(line, feed.heard, answer.jobs.length === 0 && line.ends.length === 0)
+      const attempts = yield* Effect.forEach(kept, (one) => this.start(line, one, leaseOf(one), wants !== "ready"))
+      if (returned.length > 0) yield* this.giveBack(returned.map(leaseOf))
+      return attempts
+    }))
+  }
+
+  /** The leases that these feeds have now. A type that the cluster does not serve has none that are renewed. */
+  private runningIn(feeds: ReadonlyArray<Feed>): Effect.Effect<number> {
+    const runningOf = ({ local }: Feed) =>
+      local._demand({ job: this.runner.work.name }).pipe(
+        Effect.map(({ running }) => running),
+        Effect.catch((error) =>
+          Effect.succeed(error._tag === "Rejected" || (error._tag === "Unavailable" && error.isRefused) ? 0 : Infinity)
+        ),
+        Effect.catchDefect(() => Effect.succeed(0)),
+      )
+    return Effect.map(Effect.forEach(feeds, runningOf, { concurrency: "unbounded" }), sum)
+  }
+
+  /** Two workers may both give back, so each waits for a random time afterwards. */
+  private giveBack(leases: ReadonlyArray<Lease>): Effect.Effect<void> {
+    const decline = (lease: Lease) => Effect.ignore(lease.report({ _tag: "Declined", fault: null }), { log: "Warn" })
+    return Effect.andThen(
+      Effect.forEach(leases, decline, { concurrency: "unbounded" }),
+      Effect.flatMap(Random.nextBetween(0, minRestMs), Effect.sleep),
+    )
+  }
+
+  private start(line: Line, job: Claimed, lease: Lease, isTrial: boolean) {
+    const beganMs = monotonicMs(this.clock)
+    this.held++
+    return this.runner.start(job, lease, isTrial, (isLast) => {
+      const end = { freesLane: isLast && job.hasNext }
+      this.held--
+      this.attemptMs = monotonicMs(this.clock) - beganMs
+      line.ends.push(end)
+      line.feed.demand = afterEnd(line.feed.demand, end)
+      this.feeds.news.openUnsafe()
+    })
+  }
+}

@@ -1,0 +1,102 @@
+/**
+ * A worker's end of the lease on one attempt.
+ *
+ * @module
+ */
+import { type Clock, Effect, Option, Schedule, Stream } from "effect"
+import { retryThroughOutage } from "../../effect/calls.ts"
+import { monotonicMs } from "../../internal/time/monotonicMs.ts"
+import type { CallError } from "../../replicated/client/errors.ts"
+import type { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
+import { saysNoProcedure } from "../../replicated/wire/wording.ts"
+import { renewalMs, trustedMs } from "./limits.ts"
+import type { Held, Outcome, Source } from "./procedures.ts"
+
+/** Most attempts have ended by then, and need no live query. */
+const watchAfterMs = 100
+
+/** A result still counts after its lease, so a worker tries this much longer to report it. */
+const lateReportMs = 300_000
+
+/** Reaches the jobs of a type of actor in whichever partition has them. */
+export interface Owner {
+  readonly client: Effect.Success<Source["client"]>
+  readonly live: Source["live"]
+}
+
+/** Why an attempt must stop: its job no longer wants it, or another one may soon begin. */
+export type Recall = "withdrawn" | "expired"
+
+export class Lease {
+  private readonly held: Held
+  private readonly owner: Owner
+  private readonly clock: Clock.Clock
+  /** When the last call that granted it was sent, by the monotonic clock. */
+  private grantedMs: number
+
+  constructor(held: Held, owner: Owner, clock: Clock.Clock, grantedMs: number) {
+    this.held = held
+    this.owner = owner
+    this.clock = clock
+    this.grantedMs = grantedMs
+  }
+
+  /** How much longer no other attempt can begin. */
+  get leftMs(): number {
+    return this.grantedMs + trustedMs - monotonicMs(this.clock)
+  }
+
+  /** Keeps the lease until the attempt must stop. */
+  get keep(): Effect.Effect<Recall, never, ReplicatedClient> {
+    return Effect.delay(Effect.suspend(() => Effect.raceFirst(this.renewals(), this.withdrawal())), watchAfterMs)
+  }
+
+  /** Says that the attempt is no longer alone in its process. If that fails, other jobs still have to go on. */
+  get acquit(): Effect.Effect<void> {
+    const told = Effect.suspend(() => this.owner.client._renew({ ...this.held, isAlone: false }))
+    return Effect.ignoreCause(Effect.timeout(told, renewalMs))
+  }
+
+  /** Returns whether the attempt still had its lease. */
+  report(outcome: Outcome): Effect.Effect<boolean, CallError> {
+    const { held, owner: { client } } = this
+    const call = Effect.catchTag(
+      client._report({ ...held, outcome }),
+      "Rejected",
+      // An older version has come to lead. It takes a result, but does not stop another attempt for it.
+      (error) =>
+        outcome._tag === "Ended" && saysNoProcedure(error.problem) && this.leftMs > 0
+          ? Effect.as(client._finish({ entry: held.entry, id: held.id, ...outcome.ending }), true)
+          : Effect.fail(error),
+    )
+    return retryThroughOutage(call, () => this.leftMs > (outcome._tag === "Ended" ? -lateReportMs : 0))
+  }
+
+  private renewals(): Effect.Effect<Recall> {
+    const renew = Effect.suspend(() => {
+      const sentMs = monotonicMs(this.clock)
+      const renewed = this.owner.client._renew({ ...this.held, isAlone: true })
+      return Effect.map(renewed, (isHeld) => ({ isHeld, sentMs }))
+    }).pipe(Effect.sandbox, Effect.retry(Schedule.spaced("200 millis")), Effect.orDie)
+    return Effect.gen({ self: this }, function* () {
+      while (true) {
+        yield* Effect.sleep(Math.max(0, this.grantedMs + renewalMs - monotonicMs(this.clock)))
+        const answer = this.leftMs > 0 ? yield* Effect.timeoutOption(renew, this.leftMs) : Option.none()
+        if (Option.isNone(answer)) return "expired"
+        if (!answer.value.isHeld) return "withdrawn"
+        this.grantedMs = answer.value.sentMs
+      }
+    })
+  }
+
+  /** If the live query fails, the next renewal brings the same news. */
+  private withdrawal(): Effect.Effect<Recall, never, ReplicatedClient> {
+    return Effect.matchCauseEffect(
+      Stream.runHead(Stream.filter(this.owner.live._holds(this.held), (holds) => !holds)),
+      {
+        onSuccess: (found) => Option.isSome(found) ? Effect.succeed("withdrawn") : Effect.never,
+        onFailure: () => Effect.never,
+      },
+    )
+  }
+}

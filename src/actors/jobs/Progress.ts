@@ -1,0 +1,115 @@
+/**
+ * How far a job has come. It is part of the job's entry in the outbox, so it moves with the actor in a split.
+ *
+ * @module
+ */
+import { Schema } from "effect"
+import type { JobState } from "../../services/stores/queue/operators.ts"
+import { queueOf } from "../../services/stores/queue/ofActors.ts"
+
+/** How a job has ended. `result` is the JSON for `onResult`. Without that handler, an `error` is kept for an operator. */
+export const Ending = Schema.Struct({ result: Schema.String, error: Schema.NullOr(Schema.String) })
+export type Ending = typeof Ending.Type
+
+/** A worker's right to one attempt. It ends when its entry is due. */
+export const Lease = Schema.Struct({
+  ticket: Schema.String,
+  /** The partition whose time measures it. */
+  partition: Schema.Natural,
+  /** The node of that partition on which the attempt runs, if it does. */
+  node: Schema.NullOr(Schema.String),
+  renewals: Schema.Natural,
+  /** Whether this attempt is to blame if its process ends. */
+  isAlone: Schema.Boolean,
+})
+export type Lease = typeof Lease.Type
+
+export const Stage = Schema.Union([
+  /** It waits for a worker. */
+  Schema.TaggedStruct("Ready", {}),
+  /** It waits for the date `sinceMs`, as its Schedule says. */
+  Schema.TaggedStruct("Paused", {}),
+  /** It waits for a version that can read it. */
+  Schema.TaggedStruct("Stuck", {}),
+  Schema.TaggedStruct("Running", { lease: Lease }),
+  /** Its end is decided, but it holds its lane until its attempt has stopped. A discarded job has no ending. */
+  Schema.TaggedStruct("Stopping", { lease: Lease, ending: Schema.NullOr(Ending) }),
+  /** It has left its lane, and waits for an operator. */
+  Schema.TaggedStruct("Failed", {}),
+])
+export type Stage = typeof Stage.Type
+
+/** One step of a Schedule, counted from 0, and the date at which it was taken. */
+export const Mark = Schema.Struct({
+  step: Schema.Natural,
+  atMs: Schema.Finite,
+  /** Present if a part of the Schedule ended there. It lists the conditions that said no, by the order of their calls. */
+  refusals: Schema.optionalKey(Schema.Array(Schema.Natural)),
+})
+export type Mark = typeof Mark.Type
+
+/** What a Schedule needs to go on in another process. See `Retries.ts`. */
+export const History = Schema.Struct({
+  steps: Schema.Natural,
+  /** The first step, the latest ones, and those at which a part ended. */
+  marks: Schema.Array(Mark),
+  /** The failed attempts of an older version, which the Schedule has yet to count. */
+  uncounted: Schema.optionalKey(Schema.Natural),
+})
+export type History = typeof History.Type
+
+export const Progress = Schema.Struct({
+  stage: Stage,
+  /** The date at which its stage began, or at which its pause ends. */
+  sinceMs: Schema.Finite,
+  /** How many attempts have begun, and how many of those were lost. */
+  attempts: Schema.Natural,
+  losses: Schema.Natural,
+  /** Only a suspect has it: for how long its next attempt must have a process to itself. See `Trials.ts`. */
+  aloneMs: Schema.optionalKey(Schema.Natural),
+  /** Why the latest attempt failed. */
+  error: Schema.optionalKey(Schema.String),
+  history: Schema.optionalKey(History),
+})
+export type Progress = typeof Progress.Type
+
+/** The lease of a stage, if an attempt is under way. */
+export const leaseOf = (progress: Progress | undefined): Lease | undefined =>
+  progress !== undefined && "lease" in progress.stage ? progress.stage.lease : undefined
+
+const states: Record<Stage["_tag"], JobState> = {
+  Ready: "ready",
+  Paused: "delayed",
+  Stuck: "delayed",
+  Running: "running",
+  Stopping: "running",
+  Failed: "failed",
+}
+
+/** The state that an operator sees. */
+export const stateOf = ({ stage }: Progress): JobState => states[stage._tag]
+
+/** Where a job stands among all others. Stored rows have these keys, so an edit needs a new name for their index. */
+export const placeOf = (job: string, progress: Progress) => [queueOf(job), stateOf(progress), progress.sinceMs] as const
+
+/** The lines that a claim looks at. */
+export type Line = "ready" | "suspect" | "running" | "paused"
+
+/** Where a job stands in its line. Stored rows have these keys too. */
+export const turnOf = (
+  job: string,
+  actor: string,
+  { aloneMs, sinceMs, stage }: Progress,
+): readonly [job: string, line: Line, actor: string, sinceMs: number] | undefined => {
+  switch (stage._tag) {
+    case "Ready":
+      return [job, aloneMs === undefined ? "ready" : "suspect", actor, sinceMs]
+    case "Running":
+    case "Stopping":
+      return [job, "running", actor, sinceMs]
+    case "Paused":
+      return [job, "paused", "", sinceMs]
+    default:
+      return undefined
+  }
+}

@@ -1,0 +1,165 @@
+/**
+ * Runs the attempts at the jobs of one name in one process, and reports how each has ended.
+ *
+ * @module
+ */
+import { Cause, Duration, Effect, Exit, type Fiber, FiberSet, Option, Result, Schedule, type Scope } from "effect"
+import { messageOf } from "../../internal/messageOf.ts"
+import type { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
+import { toMs } from "../../services/stores/rows.ts"
+import { faultIn } from "../unreadable.ts"
+import { failure, failureOfSize, shortened } from "./failures.ts"
+import type { Lease } from "./Lease.ts"
+import { envelopeBytes, maxReportBytes } from "./limits.ts"
+import type { Claimed, Outcome } from "./procedures.ts"
+import type { Ending } from "./Progress.ts"
+import { Retries, type Verdict } from "./Retries.ts"
+import { catchStrays, containing } from "./strays.ts"
+import { Trials } from "./Trials.ts"
+import type { Work } from "./Work.ts"
+
+/** How long a worker that stops tries to report. A node waits a little longer for it. */
+const partingMs = 2500
+
+/** A Schedule may take as long to decide as an attempt may run, or this long. */
+const minDecisionTime = Duration.minutes(1)
+
+const noEffect = 'its "run" returned no Effect; write it without async, and wrap promises in Effect.tryPromise'
+
+const expired = "an attempt was interrupted, because its worker could not renew its lease"
+
+const reasonOf = (cause: Cause.Cause<unknown>): string =>
+  shortened(Cause.prettyErrors(cause).map(({ message, name }) => message || name).join("; "))
+
+/** How an attempt has ended. A retry comes with its running Schedule. */
+type Conclusion =
+  | Exclude<Outcome, { readonly _tag: "Failed" }>
+  | Extract<Verdict, { readonly _tag: "Retry" }> & { readonly error: string }
+
+const ended = (ending: Ending): Conclusion => ({ _tag: "Ended", ending })
+
+export class Runner {
+  readonly work: Work
+  readonly trials: Trials
+  private readonly retries: Retries
+  private readonly attempts: FiberSet.FiberSet<void, never>
+
+  /** When the scope closes, the attempts are interrupted, and their jobs are free for other workers at once. */
+  static readonly make: (work: Work) => Effect.Effect<Runner, never, Scope.Scope> = Effect.fnUntraced(function* (work) {
+    yield* catchStrays
+    return new Runner(work, yield* Trials.ofProcess, yield* FiberSet.make<void, never>())
+  })
+
+  private constructor(work: Work, trials: Trials, attempts: Runner["attempts"]) {
+    this.work = work
+    this.trials = trials
+    this.retries = new Retries(work.retry)
+    this.attempts = attempts
+  }
+
+  /** Begins an attempt. `onEnd` runs right before its end is reported, and learns whether that ends the job. */
+  start(
+    job: Claimed,
+    lease: Lease,
+    isTrial: boolean,
+    onEnd: (isLast: boolean) => void,
+  ): Effect.Effect<Fiber.Fiber<void>, never, ReplicatedClient> {
+    const attempt = this.trials.run(this.perform(job, lease, onEnd), isTrial ? lease.acquit : undefined)
+    return FiberSet.run(this.attempts, Effect.annotateLogs(attempt, { job: this.work.name, id: job.held.id }))
+  }
+
+  private perform(job: Claimed, lease: Lease, onEnd: (isLast: boolean) => void) {
+    let conclusion: Conclusion = { _tag: "Interrupted" }
+    const report = Effect.suspend(() => this.report(job, lease, conclusion))
+    return Effect.gen({ self: this }, function* () {
+      const result = lease.leftMs <= 0
+        ? { _tag: "Declined", fault: null } as const
+        : yield* Effect.raceFirst(this.conclude(job), lease.keep)
+      if (typeof result !== "string") conclusion = result
+      onEnd(conclusion._tag === "Ended")
+      // An attempt without a lease counts as lost. Otherwise one that blocks its process would run again for ever.
+      yield* result === "expired" ? Effect.logWarning(expired) : report
+    }).pipe(Effect.onInterrupt(() => Effect.ignore(Effect.timeout(Effect.interruptible(report), partingMs))))
+  }
+
+  private conclude(job: Claimed): Effect.Effect<Conclusion, never, ReplicatedClient> {
+    const decided = Effect.suspend(() => {
+      const { payloads } = this.work
+      const payload = payloads().decode(JSON.parse(job.payload))
+      if (Exit.isFailure(payload)) {
+        return Effect.succeed<Conclusion>({
+          _tag: "Declined",
+          fault: `in a worker, ${faultIn(payloads(), job.payload)}`,
+        })
+      }
+      return Effect.flatMap(this.attempt(job, payload.value), (exit) => this.judge(job, exit))
+    })
+    return Effect.catchCause(containing(decided), (cause) => Effect.succeed(ended(failure(reasonOf(cause)))))
+  }
+
+  private attempt({ attempt, held: { id }, history }: Claimed, payload: unknown) {
+    const { run, timeout } = this.work
+    const tooLong = () => `an attempt took over ${Duration.format(timeout)}, which is the job's option "timeout"`
+    return Effect.suspend(() => {
+      const running = run(payload, { id, attempt })
+      return Effect.isEffect(running) ? running : Effect.die(new Error(noEffect))
+    }).pipe(
+      Effect.scoped,
+      Effect.timeoutOrElse({ duration: timeout, orElse: () => Effect.fail(new Cause.TimeoutError(tooLong())) }),
+      Effect.provideService(Schedule.CurrentMetadata, this.retries.metadataOf(id, history)),
+      Effect.exit,
+    )
+  }
+
+  private judge(job: Claimed, exit: Exit.Exit<unknown, unknown>): Effect.Effect<Conclusion> {
+    if (Exit.isSuccess(exit)) return Effect.succeed(this.answer(job, Result.succeed(exit.value), null))
+    const error = reasonOf(exit.cause)
+    const failed = Cause.findErrorOption(exit.cause)
+    if (Option.isSome(failed) && this.work.isAnswer(failed.value)) {
+      return Effect.succeed(this.answer(job, Result.fail(failed.value), error))
+    }
+    // As with `Effect.retry`, only errors are retried, and no defects.
+    if (Option.isNone(failed) || Cause.hasDies(exit.cause)) return Effect.succeed(ended(failure(error)))
+    const broken = (problem: string) => ended(failure(`its "retry" ${problem}, after this error: ${error}`))
+    const verdict = this.retries.decide(job.held.id, job.history, failed.value)
+    return Effect.map(Effect.timeoutOption(verdict, Duration.max(this.work.timeout, minDecisionTime)), (found) => {
+      if (Option.isNone(found)) return broken("took too long to decide")
+      const { value: verdict } = found
+      if (verdict._tag === "Broken") return broken(`has failed with ${reasonOf(verdict.cause)}`)
+      return verdict._tag === "Retry" ? { ...verdict, error } : ended(failure(error))
+    })
+  }
+
+  /** A result that its Schema refuses is still no failure. As text, it stays in the outbox until an operator has seen it. */
+  private answer({ held }: Claimed, result: Result.Result<unknown, unknown>, error: string | null): Conclusion {
+    const json = Result.getOrElse(
+      Result.try(() => this.work.results().encode(result)),
+      (error) => shortened(`the job's result does not match its Schema: ${messageOf(error)}`),
+    )
+    const ending = { result: JSON.stringify(json), error }
+    const part = Result.isSuccess(result) ? "result" : "error"
+    return ended(failureOfSize(part, [held, ending], maxReportBytes, envelopeBytes) ?? ending)
+  }
+
+  private report({ held: { id } }: Claimed, lease: Lease, conclusion: Conclusion): Effect.Effect<void> {
+    return Effect.gen({ self: this }, function* () {
+      if (conclusion._tag === "Retry") {
+        const { error, history, pause, running } = conclusion
+        const pauseMs = toMs(pause)
+        if (yield* lease.report({ _tag: "Failed", error, history, pauseMs })) this.retries.keep(id, running)
+      } else if (conclusion._tag === "Ended") {
+        this.retries.forget(id)
+        const refusal = (problem: string): Outcome => ({
+          _tag: "Ended",
+          ending: failure(`its result was refused: ${problem}`),
+        })
+        yield* lease.report(conclusion).pipe(
+          Effect.catchTag("Rejected", ({ problem }) => lease.report(refusal(problem))),
+          Effect.catchDefect((defect) => lease.report(refusal(messageOf(defect)))),
+        )
+      } else yield* lease.report(conclusion)
+    }).pipe(
+      Effect.catchCause((cause) => Effect.logWarning(`the end of an attempt was not confirmed: ${reasonOf(cause)}`)),
+    )
+  }
+}

@@ -1,0 +1,33 @@
+/**
+ * The endings that Synod itself gives a job. Their JSON is the same under the Schemas of every job.
+ *
+ * @module
+ */
+import { Result, Schema } from "effect"
+import { once } from "../../internal/memoize.ts"
+import * as SchemaCodec from "../../runtime/SchemaCodec.ts"
+import { JobFailed } from "../JobFailed.ts"
+import { maxErrorLength } from "../limits.ts"
+import type { Ending } from "./Progress.ts"
+
+const codec = once(() => SchemaCodec.make(Schema.Result(Schema.Void, JobFailed)))
+
+/** As much of an error as is kept. */
+export const shortened = (error: string): string => error.slice(0, maxErrorLength).toWellFormed()
+
+/** Ends a job with `JobFailed`. */
+export const failure = (error: string, reason?: JobFailed["reason"]): Ending => {
+  const failed = new JobFailed({ message: shortened(error), ...reason !== undefined && { reason } })
+  return { result: JSON.stringify(codec().encode(Result.fail(failed))), error: failed.message }
+}
+
+/** Ends a job whose part takes too many bytes in a request or an answer; `undefined` if this value fits. */
+export const failureOfSize = (part: string, value: unknown, limit: number, besides = 0): Ending | undefined => {
+  const text = JSON.stringify(value)
+  // A UTF-16 unit takes at most three bytes.
+  if (3 * text.length + besides <= limit) return undefined
+  const bytes = new TextEncoder().encode(text).length + besides
+  if (bytes <= limit) return undefined
+  const problem = `its ${part} takes ${bytes} bytes to send, above the limit of ${limit / 2 ** 20} MiB (${limit} bytes)`
+  return failure(`${problem}; store it elsewhere, and pass a reference`, "TooLarge")
+}

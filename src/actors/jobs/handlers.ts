@@ -1,0 +1,140 @@
+/**
+ * What the service of a type of actor does when a job is due, and when a worker calls.
+ *
+ * @module
+ */
+import * as Table from "../../model/Table.ts"
+import type { Call, Handlers, Program } from "../../replicated/ReplicatedService.ts"
+import { freshId } from "../../services/Leases.ts"
+import { queueOf } from "../../services/stores/queue/ofActors.ts"
+import { countFailure } from "../../services/stores/queue/service.ts"
+import { type Now, nowOf } from "../Now.ts"
+import * as Outbox from "../Outbox.ts"
+import { type State, type System, type Type, withSystem } from "../Type.ts"
+import * as Legacy from "./legacy.ts"
+import * as Lifecycle from "./lifecycle.ts"
+import { fullClaimLength, maxJobsPerCall } from "./limits.ts"
+import type { Claim, Claimed, Held, Procedures } from "./procedures.ts"
+import { leaseOf } from "./Progress.ts"
+import { demandOf, firstIn, nextIn } from "./turns.ts"
+
+type Outbox = Outbox.Outbox
+
+const partitionOf = ({ partition }: Call): number => partition?.number ?? 0
+
+/** Handles a job that is due. */
+export function* onDue(type: Type, system: System, job: Outbox.Job, call: Call): Program<Outbox> {
+  const now = yield* nowOf(call)
+  const { outbox } = system
+  if (Legacy.mustOffer(system, call)) return yield* Legacy.offer(type, outbox, job, now)
+  return (yield* Legacy.takeOver(type, outbox, job, call)) ??
+    (yield* Lifecycle.advance(type, outbox, Lifecycle.begun(job, now), partitionOf(call), now))
+}
+
+/** A pause ends at a date. Its entry is due by the service's time, which is late after all nodes were down. */
+function* endPauses(type: Type, before: Outbox, job: string, now: Now): Program<Outbox> {
+  let outbox = before
+  for (let count = 0; count < maxJobsPerCall; count++) {
+    const paused = firstIn(outbox, job, "paused")
+    if (paused === undefined || paused.progress.sinceMs > now.dateMs) break
+    outbox = yield* Lifecycle.makeReady(type, outbox, paused, now)
+  }
+  return outbox
+}
+
+/** How many jobs a claim may take. Only one node runs them at a time, so a bad one cannot take down a majority at once. */
+const roomFor = (outbox: Outbox, { concurrency, count, job, node }: Claim, call: Call): number => {
+  const demand = demandOf(outbox, job, partitionOf(call))
+  const isElsewhere = node !== null && demand.node !== null && demand.node !== node
+  return isElsewhere ? 0 : Math.min(count, concurrency - demand.running)
+}
+
+function* beginAttempt(outbox: Outbox, job: Lifecycle.Begun, { node, wants }: Claim, call: Call) {
+  const { id, payload, progress: { attempts, history = null } } = job
+  const ticket = yield* freshId
+  const lease = { ticket, partition: partitionOf(call), node, renewals: 0, isAlone: wants === "suspect alone" }
+  const running = Lifecycle.leased(Lifecycle.changed(job, { attempts: attempts + 1 }), lease, yield* nowOf(call))
+  const held = { entry: Outbox.keyOf(job), id, ticket }
+  const claimed: Claimed = { held, attempt: attempts + 1, payload, history, hasNext: Outbox.hasNext(outbox, job) }
+  return { outbox: Table.set(outbox, running), claimed }
+}
+
+function* claim(type: Type, before: Outbox, asked: Claim, call: Call) {
+  let outbox = yield* endPauses(type, before, asked.job, yield* nowOf(call))
+  let { after } = asked
+  let length = 0
+  const room = roomFor(outbox, asked, call)
+  const jobs: Array<Claimed> = []
+  for (let turns = 0; turns < maxJobsPerCall && jobs.length < room; turns++) {
+    const job = nextIn(outbox, asked.job, asked.wants === "ready" ? "ready" : "suspect", after)
+    if (job === undefined || (jobs.length > 0 && length + job.payload.length > fullClaimLength)) break
+    after = job.actor
+    if (!type.isOwned(job, call.partition)) continue
+    const adopted = yield* Legacy.takeOver(type, outbox, job, call)
+    if (adopted !== undefined) {
+      outbox = adopted
+      continue
+    }
+    const begun = yield* beginAttempt(outbox, job, asked, call)
+    outbox = begun.outbox
+    jobs.push(begun.claimed)
+    length += job.payload.length
+  }
+  return { outbox, jobs, after }
+}
+
+export const handlersOf = (type: Type): Handlers<Procedures, State, never> => {
+  const jobAt = (state: State, { entry: key, id }: Omit<Held, "ticket">, { partition }: Call) => {
+    const entry = type.entryAt(state, key, partition)
+    return entry !== undefined && Outbox.isJob(entry) && entry.id === id ? entry : undefined
+  }
+  const runningAt = (state: State, held: Held, call: Call) => {
+    const job = jobAt(state, held, call)
+    if (job === undefined || !Lifecycle.isBegun(job)) return undefined
+    const lease = Lifecycle.runningLeaseOf(job, held.ticket)
+    return lease && { job, lease }
+  }
+  return {
+    *_demand(state, { job }, call) {
+      return [state, demandOf(state.system.outbox, job, partitionOf(call))]
+    },
+    *_claim(state, asked, call) {
+      const { after, jobs, outbox } = yield* claim(type, state.system.outbox, asked, call)
+      return [withSystem(state, { outbox }), { jobs, after, demand: demandOf(outbox, asked.job, partitionOf(call)) }]
+    },
+    *_holds(state, held, call) {
+      return [state, runningAt(state, held, call) !== undefined]
+    },
+    *_renew(state, { isAlone, ...held }, call) {
+      const running = runningAt(state, held, call)
+      if (running === undefined) return [state, false]
+      const job = Lifecycle.renewed(running.job, running.lease, isAlone, partitionOf(call), yield* nowOf(call))
+      return [withSystem(state, { outbox: Table.set(state.system.outbox, job) }), true]
+    },
+    *_report(state, { outcome, ...held }, call) {
+      const job = jobAt(state, held, call)
+      if (job === undefined) return [state, false]
+      const now = yield* nowOf(call)
+      if (outcome._tag === "Ended" && outcome.ending.error !== null) yield* countFailure(queueOf(job.procedure))
+      if (Lifecycle.isBegun(job) && leaseOf(job.progress)?.ticket === held.ticket) {
+        const outbox = yield* Lifecycle.settle(type, state.system.outbox, job, outcome, now)
+        return [withSystem(state, { outbox }), true]
+      }
+      // A result counts even if it comes after its lease, so a job that has succeeded does not run again.
+      if (outcome._tag !== "Ended") return [state, false]
+      const outbox = yield* Lifecycle.stop(type, state.system.outbox, job, outcome.ending, now)
+      return [withSystem(state, { outbox }), false]
+    },
+    *_finish(state, { error, result, ...named }, call) {
+      const job = jobAt(state, named, call)
+      const outbox = job &&
+        (yield* Legacy.finish(type, state.system.outbox, job, { result, error }, yield* nowOf(call)))
+      return [outbox === undefined ? state : withSystem(state, { outbox }), undefined]
+    },
+    *_isRunning(state, named, call) {
+      const job = jobAt(state, named, call)
+      return [state, job !== undefined && Legacy.mayRun(job)]
+    },
+    _adopt: (state, { after, job }, call) => Legacy.adopt(type, state, job, after, call),
+  }
+}

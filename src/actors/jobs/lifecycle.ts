@@ -1,0 +1,231 @@
+/**
+ * How a job moves from one stage to the next, within the outbox.
+ *
+ * The first job of a lane is always due at some time: when its lease or its pause ends, or when it is time to check again that
+ * this version can read it. So no job is forgotten, even by a leader of an older version, which knows only that time.
+ *
+ * @module
+ */
+import { Iterable, Option } from "effect"
+import { invariant, violated } from "../../internal/invariant.ts"
+import * as Table from "../../model/Table.ts"
+import type { Program } from "../../replicated/ReplicatedService.ts"
+import { queueOf } from "../../services/stores/queue/ofActors.ts"
+import { countFailure, countLostLease } from "../../services/stores/queue/service.ts"
+import { resultProcedureOf } from "../admin.ts"
+import { backOff, warn } from "../faults.ts"
+import type { Now } from "../Now.ts"
+import * as Outbox from "../Outbox.ts"
+import type { Type } from "../Type.ts"
+import { faultOfJob } from "../unreadable.ts"
+import { failure, failureOfSize, shortened } from "./failures.ts"
+import * as limits from "./limits.ts"
+import type { Outcome } from "./procedures.ts"
+import { type Ending, type Lease, leaseOf, type Progress, type Stage } from "./Progress.ts"
+
+type Outbox = Outbox.Outbox
+type Job = Outbox.Job
+
+/** The first job of a lane, from when it is first due. */
+export type Begun = Job & { readonly progress: Progress }
+
+export const isBegun = (entry: Outbox.Entry): entry is Begun => Outbox.isJob(entry) && entry.progress !== undefined
+
+export const begun = (job: Job, { dateMs }: Now): Begun =>
+  isBegun(job) ? job : { ...job, progress: { stage: { _tag: "Ready" }, sinceMs: dateMs, attempts: 0, losses: 0 } }
+
+/** A job with other parts of its progress. */
+export const changed = (job: Begun, parts: Partial<Progress>): Begun => ({
+  ...job,
+  progress: { ...job.progress, ...parts },
+})
+
+/** A job in another stage. It keeps its age if only the fields of the stage differ. */
+const moved = (job: Begun, stage: Stage, { dateMs }: Now): Begun =>
+  changed(job, stage._tag === job.progress.stage._tag ? { stage } : { stage, sinceMs: dateMs })
+
+/** A worker has shown that it can read the job. */
+const readable = ({ fault: _, ...job }: Begun): Begun => job
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Waiting.
+
+const makeStuck = (outbox: Outbox, job: Begun, fault: string, now: Now): Program<Outbox> =>
+  backOff(outbox, moved(job, { _tag: "Stuck" }, now), fault, now, limits.maxStuckMs)
+
+/** Offers a job to the workers, unless none could run it. */
+export function* makeReady(type: Type, outbox: Outbox, job: Begun, now: Now): Program<Outbox> {
+  const fault = faultOfJob(type.jobs.get(job.procedure), job)
+  if (fault !== undefined) return yield* makeStuck(outbox, job, fault, now)
+  const tooLarge = failureOfSize("payload", job.payload, limits.maxPayloadBytes)
+  if (tooLarge !== undefined) return yield* end(type, outbox, job, tooLarge, now)
+  return Table.set(outbox, { ...moved(job, { _tag: "Ready" }, now), dueMs: Outbox.recheckMsOf(job, now.nowMs) })
+}
+
+/** Lets a job wait for a date. */
+export function* pause(type: Type, outbox: Outbox, job: Begun, untilMs: number, now: Now): Program<Outbox> {
+  if (untilMs <= now.dateMs) return yield* makeReady(type, outbox, job, now)
+  const paused = changed(job, { stage: { _tag: "Paused" }, sinceMs: untilMs })
+  return Table.set(outbox, { ...paused, dueMs: now.nowMs + untilMs - now.dateMs })
+}
+
+/** Ends the pause of a job, as an operator asks. Returns `undefined` if it waits for another job. */
+export const hasten = (outbox: Outbox, job: Job, now: Now): Outbox | undefined => {
+  if (job.fault === undefined && !Outbox.isFirst(outbox, job)) return undefined
+  if (leaseOf(job.progress) !== undefined) return outbox
+  const isPaused = isBegun(job) && job.progress.stage._tag === "Paused"
+  return Table.set(outbox, { ...isPaused ? changed(job, { sinceMs: now.dateMs }) : job, dueMs: now.nowMs })
+}
+
+/** Moves on a job that is due in a partition. */
+export function* advance(type: Type, outbox: Outbox, job: Begun, partition: number, now: Now): Program<Outbox> {
+  invariant(Outbox.isFirst(outbox, job), "a job is due before an earlier one of its lane")
+  const { sinceMs, stage } = job.progress
+  switch (stage._tag) {
+    case "Ready":
+    case "Stuck":
+      return yield* makeReady(type, outbox, job, now)
+    case "Paused":
+      return yield* pause(type, outbox, job, sinceMs, now)
+    case "Running":
+    case "Stopping":
+      // The time of the partition that has granted the lease may be far behind this one's.
+      if (stage.lease.partition !== partition) {
+        return Table.set(outbox, leased(job, within(stage.lease, partition), now))
+      }
+      if (stage._tag === "Stopping") return yield* end(type, outbox, job, stage.ending, now)
+      return yield* lose(type, outbox, job, stage.lease, now)
+    case "Failed":
+      return violated("a job has failed, and is still in its lane")
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Attempts.
+
+/** A job under a lease that starts now. */
+export const leased = (job: Begun, lease: Lease, now: Now): Begun => {
+  const { stage } = job.progress
+  const next: Stage = stage._tag === "Stopping" ? { ...stage, lease } : { _tag: "Running", lease }
+  return { ...moved(job, next, now), dueMs: now.nowMs + limits.leaseMs }
+}
+
+const within = (lease: Lease, partition: number): Lease =>
+  lease.partition === partition ? lease : { ...lease, partition, node: null }
+
+/** The lease of a running job, if it has this ticket. */
+export const runningLeaseOf = ({ progress: { stage } }: Begun, ticket: string): Lease | undefined =>
+  stage._tag === "Running" && stage.lease.ticket === ticket ? stage.lease : undefined
+
+export const renewed = (job: Begun, lease: Lease, isAlone: boolean, partition: number, now: Now): Begun => {
+  const next = { ...within(lease, partition), renewals: lease.renewals + 1, isAlone: lease.isAlone && isAlone }
+  return leased(readable(job), next, now)
+}
+
+/** Long enough to see an attempt end its process again. One that has lasted too long for that gets no time alone. */
+const aloneMsOf = ({ renewals }: Lease): number => {
+  const lastedMs = (renewals + 2) * limits.renewalMs
+  return lastedMs > limits.maxAloneMs ? 0 : lastedMs
+}
+
+function* lose(type: Type, outbox: Outbox, job: Begun, lease: Lease, now: Now): Program<Outbox> {
+  const losses = job.progress.losses + 1
+  const error =
+    `attempt ${job.progress.attempts} was lost: its process ended, stood still, or could not reach the cluster`
+  yield* countLostLease(queueOf(job.procedure))
+  if (losses >= (lease.isAlone ? limits.maxLosses : limits.maxSharedLosses)) {
+    const ending = failure(`the job was lost ${losses} times, so it may be what ends its process; ${error}`, "Lost")
+    return yield* end(type, outbox, changed(job, { losses }), ending, now)
+  }
+  yield* warn(job, `will run again, because ${error}`)
+  const suspicion = losses >= limits.maxLosses - 1 && { aloneMs: aloneMsOf(lease) }
+  return yield* makeReady(type, outbox, changed(job, { losses, error, ...suspicion }), now)
+}
+
+/** Takes the outcome of the attempt that holds the lease. */
+export function* settle(type: Type, outbox: Outbox, job: Begun, outcome: Outcome, now: Now): Program<Outbox> {
+  const { aloneMs: _, ...cleared } = job.progress
+  if (cleared.stage._tag === "Stopping") return yield* end(type, outbox, job, cleared.stage.ending, now)
+  switch (outcome._tag) {
+    case "Ended":
+      return yield* end(type, outbox, job, outcome.ending, now)
+    case "Failed": {
+      yield* countFailure(queueOf(job.procedure))
+      const progress = { ...cleared, error: shortened(outcome.error), history: outcome.history }
+      return yield* pause(type, outbox, { ...readable(job), progress }, now.dateMs + outcome.pauseMs, now)
+    }
+    case "Interrupted":
+      return yield* makeReady(type, outbox, readable(job), now)
+    case "Declined": {
+      const untried = changed(job, { attempts: cleared.attempts - 1 })
+      if (outcome.fault === null) return yield* makeReady(type, outbox, untried, now)
+      return yield* makeStuck(outbox, untried, outcome.fault, now)
+    }
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Endings.
+
+/** Takes a job out of its lane, and sends its result if the actor takes that. */
+export function* end(type: Type, before: Outbox, job: Job, ending: Ending | null, now: Now): Program<Outbox> {
+  const outbox = Outbox.remove(before, job, now.nowMs)
+  if (ending === null) return outbox
+  if (job.isAwaited === true || type.awaited.has(job.procedure)) {
+    return Outbox.append(outbox, resultOf(job, ending), now.nowMs)
+  }
+  if (ending.error === null) return outbox
+  yield* warn(job, `has failed: ${ending.error}`)
+  return Outbox.park(outbox, isBegun(job) ? moved(job, { _tag: "Failed" }, now) : job, ending.error, now.nowMs)
+}
+
+const resultOf = ({ actor, hops, payload, procedure, provided, service }: Job, { result }: Ending): Outbox.Draft => ({
+  actor,
+  service,
+  payload: `{"key":${actor},"payload":{"payload":${payload},"result":${result}}}`,
+  hops,
+  procedure: resultProcedureOf(procedure),
+  dateMs: null,
+  kind: "message",
+  lane: Outbox.laneTo(service, actor),
+  ...provided !== undefined && { provided },
+})
+
+/** The job that tells its worker to stop, and then ends like this; `undefined` if no attempt is under way. */
+const stopping = (entry: Outbox.Entry, ending: Ending | null): Begun | undefined => {
+  const lease = leaseOf(entry.progress)
+  return lease && isBegun(entry) ? changed(readable(entry), { stage: { _tag: "Stopping", lease, ending } }) : undefined
+}
+
+/** Ends a job from the outside, as soon as no attempt is under way. The first ending counts. */
+export function* stop(type: Type, outbox: Outbox, job: Job, ending: Ending, now: Now): Program<Outbox> {
+  if (job.progress?.stage._tag === "Stopping") return outbox
+  const held = stopping(job, ending)
+  return held === undefined ? yield* end(type, outbox, job, ending, now) : Table.set(outbox, held)
+}
+
+/** Removes any entry without a trace. A job goes once its attempt has stopped. */
+export const discard = (outbox: Outbox, entry: Outbox.Entry, { nowMs }: Now): Outbox => {
+  const held = stopping(entry, null)
+  return held === undefined ? Outbox.remove(outbox, entry, nowMs) : Table.set(outbox, held)
+}
+
+type Name = readonly [actor: string, job: string, name: string]
+
+/** A handler must not wait for an index. So while that is being built, it goes through the jobs of its actor. */
+const named = (outbox: Outbox, [actor, job, name]: Name): Iterable<Outbox.Entry> =>
+  Outbox.isBuilt(outbox, "jobNames")
+    ? Table.range(outbox, { index: "jobNames", equals: [actor, job, name] })
+    : Iterable.filter(Table.range(outbox, { prefix: [actor, "job"] }), (it) => it.procedure === job && it.name === name)
+
+/** Cancels the jobs with a name, for their actor. That is no fault, so an operator does not hear of it. */
+export function* cancelNamed(type: Type, before: Outbox, name: Name, now: Now): Program<Outbox> {
+  const ending = { ...failure("its actor has cancelled the job", "Cancelled"), error: null }
+  let outbox = before
+  for (const key of Array.from(named(before, name), Outbox.keyOf)) {
+    // The end of the one before it may have changed it.
+    const entry = Option.getOrThrow(Table.get(outbox, key))
+    if (Outbox.isJob(entry)) outbox = yield* stop(type, outbox, entry, ending, now)
+  }
+  return outbox
+}

@@ -1,0 +1,45 @@
+/**
+ * The limits of jobs. Under Mencius, the first group decides the outcome of stored entries.
+ *
+ * @module
+ */
+
+/** How long an attempt stays with a silent worker, and how often a worker renews that lease. */
+export const leaseMs = 15_000
+export const renewalMs = 3000
+
+/** A job that is lost this often is set aside, if its last attempt ran alone. One loss earlier, it becomes a suspect. */
+export const maxLosses = 3
+
+/** A job that is lost this often is set aside in any case. */
+export const maxSharedLosses = 10
+
+/** The longest time for which a suspect keeps other jobs out of its process. */
+export const maxAloneMs = 60_000
+
+/** The longest wait before a job that could not be read is looked at again. */
+export const maxStuckMs = 10_000
+
+/** A claim ends at so many jobs, or at this length of their payloads. Other calls change as many jobs at most. */
+export const maxJobsPerCall = 256
+export const fullClaimLength = 2 ** 20
+
+/** The most bytes of a payload. It must fit into the answer to a claim. */
+export const maxPayloadBytes = 60 * 2 ** 20
+
+// ---------------------------------------------------------------------------------------------------------------------
+// These concern only workers.
+
+/** A worker stops an attempt this long after its last renewal. The rest of the lease covers clocks, and the time to stop. */
+export const trustedMs = 13_000
+
+/** The most bytes of the call that reports a result, and what that call takes besides its payload. */
+export const maxReportBytes = 2 ** 20
+export const envelopeBytes = 256
+
+/** A history has the times of so many latest failures, and of so many earlier ones at which a part of its Schedule ended. */
+export const recentSteps = 16
+export const turningSteps = 32
+
+/** How many running Schedules a worker keeps in memory. Any other is rebuilt from its history. */
+export const keptSchedules = 32_768

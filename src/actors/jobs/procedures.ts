@@ -1,0 +1,112 @@
+/**
+ * The procedures with which workers take the jobs of a type of actor, and report on them.
+ *
+ * @module
+ */
+import { Option, Schema } from "effect"
+import * as Rpc from "effect/rpc/Rpc"
+import * as RpcGroup from "effect/rpc/RpcGroup"
+import { Cursor } from "../../model/Table.ts"
+import { NeedsToken, ReadOnly } from "../../replicated/machine/annotations.ts"
+import { BucketOf } from "../../replicated/machine/partitions/Placement.ts"
+import * as ReplicatedService from "../../replicated/ReplicatedService.ts"
+import type { Contract } from "../contract.ts"
+import { EntryKey } from "../Outbox.ts"
+import { Ending, History } from "./Progress.ts"
+
+/** What the jobs of one name need from workers, in one type and one partition. */
+export const Demand = Schema.Struct({
+  isReady: Schema.Boolean,
+  /** The `aloneMs` of the next suspect, if one is ready. */
+  suspectMs: Schema.NullOr(Schema.Natural),
+  running: Schema.Natural,
+  /** The node on which the latest of those attempts runs. The other nodes take none. */
+  node: Schema.NullOr(Schema.String),
+  /** The date at which the first pause ends. */
+  pausedUntilMs: Schema.NullOr(Schema.Finite),
+})
+export type Demand = typeof Demand.Type
+
+export const Claim = Schema.Struct({
+  job: Schema.String,
+  /** The most jobs to take, and the most that may run afterwards. */
+  count: Schema.Natural,
+  concurrency: Schema.Natural,
+  /** Whether to take a suspect, and whether that will have its process to itself. */
+  wants: Schema.Literals(["ready", "suspect", "suspect alone"]),
+  /** The actor that has had the last turn. */
+  after: Schema.String,
+  /** The worker's node; `null` in a process of its own. */
+  node: Schema.NullOr(Schema.String),
+})
+export type Claim = typeof Claim.Type
+
+const Held = Schema.Struct({ entry: EntryKey, id: Schema.String, ticket: Schema.String })
+/** Names an attempt. */
+export type Held = typeof Held.Type
+
+/** A job under a new lease. Its payload is JSON. */
+export const Claimed = Schema.Struct({
+  held: Held,
+  attempt: Schema.Natural,
+  payload: Schema.String,
+  history: Schema.NullOr(History),
+  /** Whether another job waits in its lane. */
+  hasNext: Schema.Boolean,
+})
+export type Claimed = typeof Claimed.Type
+
+/** How an attempt has ended. */
+export const Outcome = Schema.Union([
+  Schema.TaggedStruct("Ended", { ending: Ending }),
+  Schema.TaggedStruct("Failed", { error: Schema.String, pauseMs: Schema.Natural, history: History }),
+  /** It was told to stop, or its worker stops. */
+  Schema.TaggedStruct("Interrupted", {}),
+  /** It has not begun, so it does not count. With a `fault`, the worker cannot read the job. */
+  Schema.TaggedStruct("Declined", { fault: Schema.NullOr(Schema.String) }),
+])
+export type Outcome = typeof Outcome.Type
+
+/** These concern the partition that they reach. */
+const OfPartition = RpcGroup.make(
+  Rpc.make("_demand", { payload: { job: Schema.String }, success: Demand }).annotate(ReadOnly, true),
+  Rpc.make("_claim", {
+    payload: Claim,
+    success: Schema.Struct({ jobs: Schema.Array(Claimed), after: Schema.String, demand: Demand }),
+  }),
+  // These two serve `legacy.ts`.
+  Rpc.make("_adopt", {
+    payload: { job: Schema.String, after: Schema.NullOr(Cursor) },
+    success: Schema.NullOr(Cursor),
+  }),
+  Rpc.make("_isRunning", { payload: { entry: EntryKey, id: Schema.String }, success: Schema.Boolean })
+    .annotate(ReadOnly, true),
+)
+
+/** These follow the job's actor, which may move while the job runs. All are safe to repeat. */
+const OfJob = RpcGroup.make(
+  // Both answer whether the attempt may go on.
+  Rpc.make("_holds", { payload: Held, success: Schema.Boolean }).annotate(ReadOnly, true),
+  Rpc.make("_renew", { payload: { ...Held.fields, isAlone: Schema.Boolean }, success: Schema.Boolean }),
+  // Answers whether the attempt still had its lease.
+  Rpc.make("_report", { payload: { ...Held.fields, outcome: Outcome }, success: Schema.Boolean }),
+  // Ends a job without a ticket, as tests and the workers of older versions do.
+  Rpc.make("_finish", { payload: { entry: EntryKey, id: Schema.String, ...Ending.fields } }),
+)
+
+export type Procedures = RpcGroup.Rpcs<typeof OfPartition> | RpcGroup.Rpcs<typeof OfJob>
+
+const senderIn = Schema.decodeUnknownOption(
+  Schema.Struct({ entry: Schema.TupleWithRest(Schema.Tuple([Schema.fromJsonString(Schema.Any)]), [Schema.Unknown]) }),
+)
+
+export const proceduresOf = ({ bucketOf }: Contract): RpcGroup.RpcGroup<Procedures> => {
+  const ofSender: BucketOf = (payload) => bucketOf(Option.getOrUndefined(senderIn(payload))?.entry[0])
+  return OfPartition.merge(OfJob.annotateRpcs(BucketOf, ofSender)).annotateRpcs(NeedsToken, true)
+}
+
+/** The jobs of a type of actor, as a worker reaches them. */
+export type Source = ReplicatedService.Contract<Procedures>
+
+export const sourceOf = (actor: Contract): Source =>
+  ReplicatedService.contract(actor.name, { rpcs: proceduresOf(actor) })

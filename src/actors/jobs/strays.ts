@@ -1,0 +1,107 @@
+/**
+ * Catches the errors that escape from an attempt: a promise that it forgets to await, or a throw in one of its callbacks. They would
+ * end the process. The host's asynchronous context says which attempt has caused one, and all other errors take their usual way.
+ *
+ * @module
+ */
+import { Cause, type Context, Deferred, Effect, Fiber, type Scope } from "effect"
+import { builtin } from "../../internal/builtin.ts"
+import { once } from "../../internal/memoize.ts"
+import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
+
+type Blame = (error: unknown) => void
+
+const current = once(() => new (builtin("node:async_hooks").AsyncLocalStorage)<Blame | undefined>())
+
+/** A listener for uncaught exceptions would keep all of them from ending the process. So there is one only for an attempt's. */
+const monitor = (error: unknown): void => {
+  const blame = current().getStore()
+  if (blame === undefined) return
+  builtin("node:process").once("uncaughtException", () => {})
+  blame(error)
+}
+
+type Callback = (this: unknown, ...args: ReadonlyArray<unknown>) => unknown
+
+const guardingTimer: ProxyHandler<Callback> = {
+  apply: (start, self, args) => {
+    const [callback, ...rest] = args
+    const blame = current().getStore()
+    if (blame === undefined || typeof callback !== "function") return Reflect.apply(start, self, args)
+    const guarded: Callback = function (...given) {
+      try {
+        return Reflect.apply(callback, this, given)
+      } catch (error) {
+        blame(error)
+      }
+    }
+    return Reflect.apply(start, self, [guarded, ...rest])
+  },
+}
+
+/** Deno leaves the context of a timer before it reports what that has thrown. Returns a function that undoes this. */
+const guardTimer = (name: "setImmediate" | "setInterval" | "setTimeout"): () => void => {
+  const original = globalThis[name]
+  const guarded = new Proxy(original as Callback, guardingTimer)
+  Reflect.set(globalThis, name, guarded)
+  return () => void (Reflect.get(globalThis, name) === guarded && Reflect.set(globalThis, name, original))
+}
+
+const listen = (): () => void => {
+  const process = builtin("node:process").on("uncaughtExceptionMonitor", monitor)
+  const timers = "Deno" in globalThis ? (["setImmediate", "setInterval", "setTimeout"] as const).map(guardTimer) : []
+  return () => {
+    process.off("uncaughtExceptionMonitor", monitor)
+    for (const undo of timers) undo()
+  }
+}
+
+/** How many workers listen, and how to end that. */
+let listening: { count: number; readonly stop: () => void } | undefined
+
+/** Catches such errors until the scope closes. */
+export const catchStrays: Effect.Effect<unknown, never, Scope.Scope> = Effect.acquireRelease(
+  Effect.sync(() => {
+    listening ??= { count: 0, stop: listen() }
+    listening.count++
+    return listening
+  }),
+  (own) =>
+    Effect.sync(() => {
+      if (--own.count > 0) return
+      own.stop()
+      listening = undefined
+    }),
+)
+
+/** Runs an effect in a fiber whose escaping errors go to `blame`, or to nobody. */
+const blaming = <A, E, R>(blame: Blame | undefined, effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
+  Effect.acquireUseRelease(
+    Effect.contextWith((context: Context.Context<R>) =>
+      Effect.sync(() => current().run(blame, () => Effect.runForkWith(context)(effect)))
+    ),
+    Fiber.join,
+    Fiber.interrupt,
+  )
+
+/** A call may run the code of a whole node, whose errors are not the attempt's. */
+const withBlamelessClient = Effect.updateService(ReplicatedClient, (client) => ({
+  ...client,
+  get partitions() {
+    return client.partitions
+  },
+  call: (procedure) => blaming(undefined, client.call(procedure)),
+  query: (...asked) => blaming(undefined, client.query(...asked)),
+}))
+
+/** Runs an attempt, which dies of the first error that escapes from it. Those that come after its end are logged. */
+export const containing = <A, E, R>(attempt: Effect.Effect<A, E, R>): Effect.Effect<A, E, R | ReplicatedClient> =>
+  Effect.contextWith((context: Context.Context<never>) => {
+    const escaped = Deferred.makeUnsafe<never>()
+    const blame: Blame = (error) => {
+      const problem = "an error has escaped from the job; await each promise, and throw in no callback"
+      Effect.runForkWith(context)(Effect.logError(problem, Cause.die(error)))
+      Deferred.doneUnsafe(escaped, Effect.die(error))
+    }
+    return Effect.raceFirst(blaming(blame, withBlamelessClient(attempt)), Deferred.await(escaped))
+  })

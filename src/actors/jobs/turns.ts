@@ -1,0 +1,62 @@
+/**
+ * Decides which job a worker gets next. Actors take turns in the order of their keys, and one with fewer running attempts goes
+ * first. So the backlog of one actor makes another wait only until some attempt ends.
+ *
+ * @module
+ */
+import { Option } from "effect"
+import { violated } from "../../internal/invariant.ts"
+import * as Table from "../../model/Table.ts"
+import { queueOf } from "../../services/stores/queue/ofActors.ts"
+import type { Entry, Outbox } from "../Outbox.ts"
+import { type Begun, isBegun } from "./lifecycle.ts"
+import { maxJobsPerCall } from "./limits.ts"
+import type { Demand } from "./procedures.ts"
+import { leaseOf, type Line } from "./Progress.ts"
+
+const index = "jobTurns"
+
+const begunIn = (found: Option.Option<Entry>): Begun | undefined => {
+  const entry = Option.getOrUndefined(found)
+  return entry === undefined || isBegun(entry) ? entry : violated("an entry that is no job stands in a line of jobs")
+}
+
+/** The first job in a line, of an actor above a given one. */
+export const firstIn = (outbox: Outbox, job: string, line: Line, after?: string): Begun | undefined =>
+  begunIn(Table.first(outbox, { index, prefix: [job, line], gt: after === undefined ? undefined : [job, line, after] }))
+
+/** The first job of each actor in a line, once round from an actor on. */
+function* round(outbox: Outbox, job: string, line: Line, after: string): Generator<Begun> {
+  for (let next = firstIn(outbox, job, line, after); next; next = firstIn(outbox, job, line, next.actor)) yield next
+  for (
+    let next = firstIn(outbox, job, line);
+    next && next.actor <= after;
+    next = firstIn(outbox, job, line, next.actor)
+  ) {
+    yield next
+  }
+}
+
+/** The job whose turn it is. The search ends at the first actor that has none running, which is soon. */
+export const nextIn = (outbox: Outbox, job: string, line: Line, after: string): Begun | undefined => {
+  let best: { readonly next: Begun; readonly running: number } | undefined
+  for (const next of round(outbox, job, line, after).take(maxJobsPerCall)) {
+    const running = Table.count(outbox, { index, prefix: [job, "running", next.actor] })
+    if (running === 0) return next
+    if (best === undefined || running < best.running) best = { next, running }
+  }
+  return best?.next
+}
+
+/** It needs no time, so a live query of it runs again only when a job changes. */
+export const demandOf = (outbox: Outbox, job: string, partition: number): Demand => {
+  const latest = Table.first(outbox, { index: "jobStates", prefix: [queueOf(job), "running"], reverse: true })
+  const lease = leaseOf(begunIn(latest)?.progress)
+  return {
+    isReady: firstIn(outbox, job, "ready") !== undefined,
+    suspectMs: firstIn(outbox, job, "suspect")?.progress.aloneMs ?? null,
+    running: Table.count(outbox, { index, prefix: [job, "running"] }),
+    node: lease?.partition === partition ? lease.node : null,
+    pausedUntilMs: firstIn(outbox, job, "paused")?.progress.sinceMs ?? null,
+  }
+}

@@ -1,0 +1,84 @@
+/** Attempts whose process ends, stops or is cut off. */
+import { expect } from "@effect/vitest"
+import { Effect, Schedule } from "effect"
+import { TestCluster } from "@synod/synod/testing"
+import * as Queues from "../../../src/services/stores/queue/all.ts"
+import { entries, inbox, inCluster, room, textsOf } from "../fixture.ts"
+import { probe, Process, reporting, startProcess, supervise, untaken } from "./fixture.ts"
+
+const crash = Effect.flatMap(Process, ({ kill }) => Effect.andThen(Effect.delay(kill, 200), Effect.never))
+
+const poison = probe(() => crash, { retry: Schedule.recurs(0) }, "Poison")
+const innocent = probe((text) => Effect.sleep(text === "long" ? "25 seconds" : "1 second"))
+const shared = reporting(untaken(poison.job), untaken(innocent.job))
+inCluster(
+  "a job that ends its process three times is given up, and those that were lost with it are not",
+  function* () {
+    yield* Effect.all([innocent.enqueue(["a", "long", "b"]), poison.enqueue(["bad"])])
+    yield* supervise(shared[0])
+    yield* Effect.sleep("100 seconds")
+    expect((yield* textsOf("ann")).toSorted()).toEqual(["a: done", "b: done", "bad: Lost", "long: done"])
+    expect(poison.events.filter((event) => event.startsWith("begin"))).toHaveLength(3)
+  },
+  { services: shared },
+)
+
+const unheard = probe(() => Effect.never)
+inCluster("without onResult, a job that is lost three times is listed with its attempts and its reason", function* () {
+  const { crash, nodes, restart } = yield* TestCluster
+  yield* unheard.enqueue(["a"])
+  for (let loss = 0; loss < 3; loss++) {
+    yield* Effect.sleep("1 second")
+    yield* Effect.andThen(
+      Effect.forEach(nodes, crash, { concurrency: 3 }),
+      Effect.forEach(nodes, restart, { concurrency: 3 }),
+    )
+    yield* Effect.sleep("17 seconds")
+  }
+  const lastError = expect.stringContaining("lost 3 times")
+  expect(yield* entries).toMatchObject([{ kind: "failed", fault: { error: lastError } }])
+  expect((yield* Queues.list({})).jobs).toMatchObject([{ queue: "job/Probe", state: "failed", attempts: 3, lastError }])
+}, { services: [room([unheard.job]), inbox()] })
+
+const stopped = probe((_, attempt) => attempt < 5 ? Effect.never : Effect.void, { retry: Schedule.recurs(0) })
+const stoppedProgram = reporting(untaken(stopped.job))
+inCluster("a worker that stops in order frees its job at once, and that is neither a loss nor a failure", function* () {
+  yield* stopped.enqueue(["a"])
+  for (let life = 0; life < 5; life++) {
+    const { stop } = yield* startProcess("worker", stoppedProgram[0])
+    yield* Effect.delay(stop, 500)
+  }
+  expect([stopped.events.at(-1), yield* textsOf("ann")]).toEqual(["end a 5", ["a: done"]])
+}, { services: stoppedProgram })
+
+const cutOff = probe((_, attempt) => Effect.sleep(attempt === 1 ? "1 hour" : "1 second"))
+const cutProgram = reporting(untaken(cutOff.job))
+inCluster("a worker that cannot renew its lease stops its attempt before another begins", function* () {
+  const { cut } = yield* startProcess("first", cutProgram[0])
+  yield* Effect.andThen(cutOff.enqueue(["a"]), Effect.sleep("4 seconds"))
+  yield* Effect.andThen(cut, startProcess("second", cutProgram[0]))
+  yield* Effect.sleep("16 seconds")
+  expect(cutOff.events).toEqual(["begin a 1", "stop a 1", "begin a 2", "end a 2"])
+}, { services: cutProgram })
+
+const patient = probe(() => Effect.sleep("16 seconds"))
+inCluster("an attempt goes on while its cluster takes no calls for eight seconds", function* () {
+  const { heal, partition } = yield* TestCluster
+  yield* Effect.andThen(patient.enqueue(["a"]), Effect.sleep("2900 millis"))
+  yield* Effect.andThen(partition(["a"], ["b"]), Effect.delay(heal, "8 seconds"))
+  yield* Effect.sleep("6 seconds")
+  expect([patient.events, yield* textsOf("ann")]).toEqual([["begin a 1", "end a 1"], ["a: done"]])
+}, { services: reporting(patient.job) })
+
+const paused = probe((_, attempt) => attempt === 1 ? Effect.fail("down") : Effect.void, {
+  retry: Schedule.spaced("1 minute"),
+})
+inCluster("a pause ends at its date, although all nodes were down meanwhile", function* () {
+  const { crash, nodes, restart } = yield* TestCluster
+  yield* Effect.andThen(paused.enqueue(["a"]), Effect.sleep("1 second"))
+  yield* Effect.andThen(Effect.forEach(nodes, crash), Effect.sleep("55 seconds"))
+  yield* Effect.andThen(Effect.forEach(nodes, restart, { concurrency: 3 }), Effect.sleep("3 seconds"))
+  expect(paused.events).toHaveLength(2)
+  yield* Effect.sleep("3 seconds")
+  expect(yield* textsOf("ann")).toEqual(["a: done"])
+}, { services: reporting(paused.job) })

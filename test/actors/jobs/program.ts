@@ -1,0 +1,43 @@
+/** A program whose job has the bugs that a test names. */
+import { createReadStream } from "node:fs"
+import { Effect, Result, Schema } from "effect"
+import { Rpc, RpcGroup } from "effect/rpc"
+import { Actor, Job } from "@synod/synod"
+import { main } from "@synod/synod/cli"
+import process from "node:process"
+
+const fail = (text: string) => {
+  throw new Error(text)
+}
+
+const bugs: Record<string, (text: string) => unknown> = {
+  promise: (text) => void Promise.resolve(text).then(fail),
+  timeout: (text) => setTimeout(fail, 1, text),
+  immediate: (text) => setImmediate(fail, text),
+  event: (text) => createReadStream(`/no/such/${text}`),
+}
+
+const Task = Job.make("Task", {
+  payload: Schema.String,
+  run: Effect.fnUntraced(function* (text, { attempt }) {
+    yield* Effect.log(`attempt ${attempt} at ${text}`)
+    if (text === "quick" || attempt > 1) return
+    yield* Effect.sleep(1)
+    bugs[text]?.(text)
+    return yield* Effect.never
+  }),
+})
+
+export const Boss = Actor.make("Boss", { rpcs: RpcGroup.make(Rpc.make("Give", { payload: { text: Schema.String } })) })
+
+const boss = Actor.implement(Boss, {
+  uses: [Task],
+  handlers: { Give: ({ text }) => Task.enqueue(text) },
+  onResult: { Task: ({ payload, result }) => Effect.log(`${payload}: ${Result.merge(result)?.message ?? "done"}`) },
+})
+
+if (import.meta.main) {
+  // An error that has nothing to do with any job.
+  process.on("SIGUSR2", () => setTimeout(fail, 1, "unrelated"))
+  main({ services: [boss] })
+}

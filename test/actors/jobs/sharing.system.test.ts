@@ -1,0 +1,64 @@
+/** How actors, types of actor, processes and partitions share the room of a job. */
+import { expect } from "@effect/vitest"
+import { Array as Arr, Effect, Result, Schema } from "effect"
+import { Rpc, RpcGroup } from "effect/rpc"
+import { Actor, ReplicatedClient } from "@synod/synod"
+import { TestCluster } from "@synod/synod/testing"
+import { bucketOf } from "../../../src/model/Partition.ts"
+import { hall, inCluster, textsOf } from "../fixture.ts"
+import { probe, reporting, startProcess, untaken } from "./fixture.ts"
+
+const texts = (name: string, count: number) => Arr.makeBy(count, (at) => `${name}${at}`)
+const ends = (events: ReadonlyArray<string>, name = "") =>
+  events.filter((event) => event.startsWith(`end ${name}`)).length
+
+const flooded = probe((text) => Effect.sleep(text.startsWith("slow") ? "2 seconds" : "100 millis"), { concurrency: 4 })
+inCluster(
+  "behind a flood of slow jobs, those of another actor wait for one attempt, and then keep their share",
+  function* () {
+    yield* Effect.andThen(flooded.enqueue(texts("slow", 100)), Effect.sleep(500))
+    yield* flooded.enqueue(texts("quick", 10), {}, { ...hall, name: "attic" })
+    yield* Effect.sleep("2500 millis")
+    expect([ends(flooded.events, "quick"), flooded.seen.most]).toEqual([10, 4])
+  },
+  { services: reporting(flooded.job) },
+)
+
+const both = probe(() => Effect.sleep("1 second"), { concurrency: 4 })
+const bothJob = untaken(both.job)
+const Desk = Actor.make("Desk", { rpcs: RpcGroup.make(Rpc.make("Add", { payload: { text: Schema.String } })) })
+const desk = Actor.implement(Desk, { uses: [bothJob], handlers: { Add: ({ text }) => bothJob.enqueue(text) } })
+inCluster("two processes share the jobs of two types of actor, within one concurrency", function* () {
+  yield* Effect.forEach(["first", "second"], (name) => startProcess(name, desk))
+  const { Add } = (yield* Desk.client)()
+  yield* Effect.all([both.enqueue(texts("room", 12)), ...texts("desk", 12).map((text) => Add({ text }))], {
+    concurrency: "unbounded",
+  })
+  yield* Effect.sleep("3500 millis")
+  expect(Math.min(ends(both.events, "room"), ends(both.events, "desk"))).toBeGreaterThanOrEqual(4)
+  yield* Effect.sleep("4 seconds")
+  expect([ends(both.events), both.seen.most, [...both.seen.processes].sort()]).toEqual([24, 4, ["first", "second"]])
+}, { services: [...reporting(bothJob), desk] })
+
+const moving = { ...hall, team: texts("team", 20).find((team) => bucketOf(JSON.stringify(team)) >= 128)! }
+
+for (const place of ["nodes", "a process"]) {
+  const moved = probe((text, attempt) =>
+    attempt === 1 && text === "a" ? Effect.fail("down") : Effect.sleep(text === "a" ? "17 seconds" : 0)
+  )
+  const program = reporting(place === "nodes" ? moved.job : untaken(moved.job))
+  inCluster(`an attempt in ${place} goes on through a split, and the next job follows it`, function* () {
+    if (place !== "nodes") yield* startProcess("worker", program[0])
+    yield* Effect.andThen(moved.enqueue(["a", "b"], { orderBy: 1 }, moving), Effect.sleep("2 seconds"))
+    yield* Effect.andThen(TestCluster.split, Effect.sleep("17 seconds"))
+    expect(moved.events.join()).toBe("begin a 1,end a 1,begin a 2,end a 2,begin b 1,end b 1")
+    expect(yield* textsOf("ann")).toEqual(["a: done", "b: done"])
+  }, { services: program })
+}
+
+const idle = probe(() => Effect.void)
+inCluster("idle workers put nothing into the log", function* () {
+  const decided = Effect.map((yield* ReplicatedClient).status, ([node]) => Result.getOrThrow(node!.status).decided)
+  const before = yield* Effect.delay(decided, "2 seconds")
+  expect(yield* Effect.delay(decided, "12 seconds")).toBe(before)
+}, { services: reporting(idle.job) })

@@ -1,0 +1,50 @@
+/** Workers in real processes: a node's own, and those of `synod work`. */
+import { join } from "node:path"
+import { expect, it } from "vitest"
+import { freePorts, output, run, temporaryDirectory } from "../../cli/program.ts"
+
+const program = new URL("./program.ts", import.meta.url).pathname
+
+const startNode = async (env: Record<string, string> = {}) => {
+  const port = freePorts()
+  const flags = ["--node", "a", "--members", `a=127.0.0.1:${port}:${port + 1}`, "--disk", "new"]
+  const secret = { SYNOD_SECRET: "a secret that is long enough" }
+  const node = run(["serve", ...flags, "--directory", join(temporaryDirectory(), "a")], { ...secret, ...env }, program)
+  await node.printed(/leads/)
+  const address = `127.0.0.1:${port + 1}`
+  const give = async (text: string) => {
+    const init = { method: "POST", headers: { "content-type": "application/json" }, body: JSON.stringify({ text }) }
+    while (!(await fetch(`http://${address}/v1/actors/Boss/Give`, init).catch(() => undefined))?.ok);
+  }
+  return { node, address, give }
+}
+
+it("an error that escapes from an attempt ends its job, and any other still ends the node", async () => {
+  const { give, node } = await startNode()
+  for (const bug of ["promise", "timeout", "immediate", "event"]) {
+    await give(bug)
+    await node.printed(new RegExp(`${bug}: .*${bug}`))
+  }
+  await give("waits")
+  await node.printed(/attempt 1 at waits/)
+  expect(await node.stop("SIGUSR2")).toBe(1)
+  expect(node.lines.join("\n")).toMatch(/Uncaught Error: unrelated/)
+})
+
+it("a node without workers says so, and synod work takes its jobs, and gives them back when it stops", async () => {
+  const { address, give, node } = await startNode({ SYNOD_WORKERS: "none" })
+  await give("waits")
+  const refused = await output(program, ["work", "Tusk", "--nodes", address])
+  expect(refused).toMatchObject({ code: 1, err: expect.stringContaining('no job "Tusk": use Task') })
+  await node.printed(/jobs "Task" wait, and no worker takes them/)
+  const first = run(["work", "--nodes", address], {}, program)
+  await first.printed(/attempt 1 at waits/)
+  const metrics = await (await fetch(`http://${address}/metrics`)).text()
+  expect(metrics).toMatch(/^synod_queue_jobs\{(?=.*queue="job\/Task")(?=.*state="running").*\} 1$/m)
+  await first.stop("SIGTERM")
+  const listed = JSON.parse((await output(program, ["messages", "list", "--all", "--json", "--nodes", address])).out)
+  expect(listed).toMatchObject({ kind: "job", attempts: 1, error: null })
+  run(["work", "Task", "--nodes", address], {}, program)
+  await node.printed(/waits: done/)
+  expect(node.lines.join("\n")).not.toMatch(/attempt \d/)
+})
