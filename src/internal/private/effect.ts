@@ -197,7 +197,7 @@ const hooked = (primitive: object, hooks: ScheduleHooks, tracer: Tracer.Tracer):
   const onSuccess = continuationOf(primitive)
   const kind = callbackKinds().get(codeOf(onSuccess))
   if (kind === undefined) return primitive
-  const onFailure = propertyOf(primitive, "~effect/Effect/failureCont")
+  const onFailure = propertyOf(primitive, "onFailure") ?? propertyOf(primitive, "~effect/Effect/failureCont")
   // The code has shown that these are parts of a Schedule's step.
   const step = propertyOf(primitive, args) as Effect.Effect<Decision, unknown>
   const call = (next: unknown, given: unknown) => (next as (given: unknown) => Effect.Effect<Decision, unknown>)(given)
