@@ -1,7 +1,7 @@
 import { expect, it } from "@effect/vitest"
-import { Clock, Effect, Exit, Schema } from "effect"
+import { Clock, Effect, Exit, Result, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
-import { Actor, Job, ReadOnly, TimeLimit } from "@synod/synod"
+import { Actor, Job, ReadOnly, ReplicatedClient, TimeLimit } from "@synod/synod"
 import { busyFor, TestCluster } from "@synod/synod/testing"
 
 const payload = { ms: Schema.Finite }
@@ -60,7 +60,13 @@ it.effect("a leader that is busy for long loses its leadership", () =>
   Effect.gen(function* () {
     const { leader } = yield* TestCluster
     const mill = (yield* Mill.client)()
-    const first = yield* leader
+    const { status } = yield* ReplicatedClient
+    // The call is repeated at the next leader, so the first one may be elected again.
+    const reign = Effect.zipWith(leader, status, (name, all) =>
+      all.map((node) =>
+        Result.getOrUndefined(node.status)
+      ).find((one) => one?.node === name)?.reign)
+    const first = yield* reign
     yield* Effect.forkChild(mill.Grind({ ms: 4000 }))
-    expect(yield* Effect.delay(leader, 2000)).not.toBe(first)
+    expect([first, undefined]).not.toContain(yield* Effect.delay(reign, 2000))
   }).pipe(Effect.provide(TestCluster.layer({ services }))))
