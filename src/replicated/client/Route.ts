@@ -171,6 +171,7 @@ export class Route implements LinkUser {
   }
 
   private askAgain(pending: PendingRequest): void {
+    if (pending.isOver) return
     pending.lapse?.()
     this.ask(pending)
   }

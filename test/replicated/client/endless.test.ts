@@ -68,3 +68,24 @@ it.effect.each(["a watch of Counter", "the live query Counter.Get"])("%s that wa
   })
   return simulate(loggedTo(lines, program), { seed: 1 })
 })
+
+it.effect("a live query that ends during a pause is not sent again", () => {
+  let asked = 0
+  const program = Effect.gen(function* () {
+    const { after } = yield* Timers
+    const connect: Transport["connect"] = ({ opened, responded }) => {
+      const pause = ({ _tag, id }: Request) => {
+        if (_tag !== "Query") return
+        asked++
+        after(1, () => responded({ _tag: "Unavailable", id, why: "a split is under way", isPause: true }))
+      }
+      return after(1, () => opened(NodeId.make("a"), pause))
+    }
+    const client = yield* ReplicatedClient.make([{ address: "a", connect }])
+    yield* Effect.timeoutOption(Stream.runDrain(client.live(query)), 10)
+    const before = asked
+    yield* Effect.sleep("5 seconds")
+    expect([before > 0, asked]).toEqual([true, before])
+  })
+  return simulate(program, { seed: 1 })
+})
