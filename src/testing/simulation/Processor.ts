@@ -52,6 +52,8 @@ export class Processor {
   /** The true time at which the running code is stopped. */
   #deadlineMs = Infinity
   #isStopped = false
+  /** Whether that stop has been thrown. */
+  #hasThrown = false
   readonly #outgoing: Array<Task> = []
 
   /** Calls `onIdle` whenever the world has caught up. */
@@ -91,20 +93,20 @@ export class Processor {
 
   /** Takes this much time. Throws if the code is stopped first, or would never go on. */
   spend(ms: number): void {
-    if (this.#isStopped) throw stopped()
-    if (this.#state === "crashed" || ms === 0) return
-    const endMs = this.nowMs + ms
-    this.#isStopped = endMs > this.#deadlineMs
-    this.#workUntil(Math.min(endMs, this.#deadlineMs))
-    if (this.#isStopped || endMs === Infinity) throw stopped()
+    this.#work(ms)
+    this.#hasThrown = this.#isStopped
+    if (this.#isStopped || (ms === Infinity && this.hangs)) throw stopped()
   }
 
   /**
-   * Takes the time of the latest run, before the node reads its monotonic clock. Code can catch a simulated stop, unlike a real
-   * one. So this throws it again, until `within` has returned.
+   * Takes the time of the latest run, before the node reads its monotonic clock.
+   *
+   * Code can catch a simulated stop, unlike a real one. So this throws one again that a handler has met. It throws no new one,
+   * because the node's own code might take that for a fault of its data. The clock then stands still until `within` returns.
    */
   settle(): void {
-    this.spend(this.#deadlineMs < Infinity ? this.runCost?.(this.aheadMs) ?? 0 : 0)
+    if (this.#hasThrown) throw stopped()
+    if (this.#deadlineMs < Infinity && !this.#isStopped) this.#work(this.runCost?.(this.aheadMs) ?? 0)
   }
 
   /** Returns the result of a function, or nothing if it has spent more than the limit. Then only the limit is spent. */
@@ -116,10 +118,11 @@ export class Processor {
       try {
         const result = this.run(run)
         this.settle()
+        this.spend(0)
         return Option.some(result)
       } catch (error) {
         if (!this.#isStopped || outerMs <= ownMs) throw error
-        this.#isStopped = false
+        this.#isStopped = this.#hasThrown = false
         return Option.none()
       } finally {
         this.#deadlineMs = outerMs
@@ -148,6 +151,13 @@ export class Processor {
   crash(): void {
     this.#cancelWait()
     this.#state = "crashed"
+  }
+
+  #work(ms: number): void {
+    if (this.#isStopped || this.#state === "crashed" || ms === 0) return
+    const endMs = this.nowMs + ms
+    this.#isStopped = endMs > this.#deadlineMs
+    this.#workUntil(Math.min(endMs, this.#deadlineMs))
   }
 
   #workUntil(untilMs: number): void {

@@ -7,6 +7,8 @@
 import { setImmediate } from "node:timers"
 import { Cause, Clock, Context, Duration, Effect, Exit, Fiber, Option, Scheduler, type Scope } from "effect"
 import type { TestClock } from "effect/testing"
+import { builtin } from "../../internal/builtin.ts"
+import { once } from "../../internal/memoize.ts"
 import { Timers } from "../../internal/time/Timers.ts"
 import { Recorder } from "../../model/Trace.ts"
 import { withoutAsyncContext } from "../../runtime/AsyncContext.ts"
@@ -51,6 +53,9 @@ const nothingLeft = "nothing is ready and nothing is scheduled, but the program 
   "something that never happens in this world, such as an offer to a queue, a completed Deferred, or an outside callback"
 const noEnd = "the program was interrupted, but its finalizers have not ended after ten minutes of virtual time"
 
+/** Deno loads part of its hashes at their first use, and runs all waiting promises then. That must not happen within a world. */
+const loadHashes = once(() => builtin("node:crypto").createHash("sha256"))
+
 /** A run, which advances only when `advance` is called. */
 export class Run<A, E> {
   readonly #program: Effect.Effect<A, E, Scope.Scope>
@@ -64,6 +69,7 @@ export class Run<A, E> {
   #untilStep = Infinity
 
   constructor(program: Effect.Effect<A, E, Scope.Scope>, settings: Settings) {
+    loadHashes()
     this.#program = program
     this.#seed = settings.seed
     this.#maxStepsAtOneTime = settings.maxStepsAtOneTime
