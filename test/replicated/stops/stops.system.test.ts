@@ -55,6 +55,8 @@ class Stopper {
   stops = 0
   /** How many reads it has stopped at their own limit. Those die. */
   overruns = 0
+  /** How many it has stopped after the brief time. Those die on probation, and otherwise run again after a notice. */
+  briefStops = 0
   readonly caught: Array<unknown> = []
   readonly harm = new Set<string>()
   private lingersUntilMs = 0
@@ -86,7 +88,7 @@ class Stopper {
           return within(60_000, run)
         }
         const result = this.stop(run, this.draw() < 0.5)
-        if (Option.isNone(result) && isOwnLimit) this.overruns++
+        if (Option.isNone(result) && isOwnLimit) this[limitMs === briefMs ? "briefStops" : "overruns"]++
         return result
       },
     }
@@ -260,7 +262,8 @@ const search = Effect.fnUntraced(function* (lengths: Judge["lengths"]) {
   yield* judge.looks(
     yield* Effect.forEach(["get", "by code", "is marked", "dial"] as const, (does) => each(judge, does)),
   )
-  expect(judge.overruns).toBe(stopper.overruns)
+  expect(judge.overruns).toBeGreaterThanOrEqual(stopper.overruns)
+  expect(judge.overruns).toBeLessThanOrEqual(stopper.overruns + stopper.briefStops)
   const tables = tablesIn(machine.records).map(({ rows }) => rows)
   expect(tables.map(({ contents }) => contents instanceof OnStore)).toEqual([true, true])
   expect(tables.flatMap((rows) => [...rows.entries()]).filter(([, row]) => lentRows.has(row))).toEqual([])

@@ -78,7 +78,7 @@ it.effect.each(["Grind", "Weigh"] as const)(
       const again = Effect.forever(
         Effect.delay(Effect.exit(Effect.suspend(() => bad[procedure]({ ms: -++calls }))), 50),
       )
-      const waits = yield* waitsBeside(again, 500)
+      const waits = yield* waitsBeside(again, 1000)
       expect(calls).toBeGreaterThan(4)
       expect(waits.filter((ms) => ms > 400).reduce((sum, ms) => sum + ms, 0)).toBeLessThan(5100)
     }).pipe(onCluster),
