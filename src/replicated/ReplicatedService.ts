@@ -70,6 +70,7 @@ export interface ReplicatedService<
     | "stamp"
     | "gauges"
     | "preflight"
+    | "guardRow"
     | "version"
     | "provided"
     | "watchMiddleware"
@@ -141,6 +142,7 @@ const forms = {
   stamp: "any",
   gauges: "object",
   preflight: "function",
+  guardRow: "function",
   provided: "any",
   watchMiddleware: "array",
   mayWatch: "function",

@@ -12,6 +12,7 @@ import { messageOf } from "../../internal/messageOf.ts"
 import { copyOf } from "../../model/Json.ts"
 import { isAnyJson } from "../../model/storable/collections.ts"
 import * as Storable from "../../model/storable/Storable.ts"
+import type { Key } from "../../model/table/Key.ts"
 import * as SchemaCodec from "../../runtime/SchemaCodec.ts"
 import { Topics } from "../wire/watches.ts"
 import { accessOf, defectSchemaOf, keysOf, parseOptionsOf, propsOf, ReadOnly, TimeLimit } from "./annotations.ts"
@@ -110,6 +111,7 @@ export interface Compiled {
   readonly topics: ((change: unknown) => ReadonlyArray<string>) | undefined
   readonly gauges: Gauges<unknown>
   readonly preflight: ((state: unknown, provided: ProvidedByKey) => Iterable<string>) | undefined
+  readonly guardRow: ((state: unknown, table: string, key: Key) => string | undefined) | undefined
   /** What runs without a call; `undefined` if nothing does. */
   readonly deadlines: Timed | undefined
 }
@@ -264,6 +266,7 @@ const compiled = (service: Any): Compiled => {
     topics: service.topics as Compiled["topics"],
     gauges: gauges as Compiled["gauges"],
     preflight: service.preflight as Compiled["preflight"],
+    guardRow: service.guardRow as Compiled["guardRow"],
     deadlines: timedOf(service, refuse),
   }
 }

@@ -55,7 +55,7 @@ export class Provided {
   readonly form: Form
   /** The JSON of the form. */
   readonly formText: string
-  /** Those of the services that go through the log. */
+  /** The Schemas of the services that go through the log. */
   readonly schemas: Map<string, AnySchema> = new Map()
   private readonly codecs = new Map<string, SchemaCodec.JsonCodec<unknown>>()
 

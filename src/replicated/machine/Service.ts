@@ -341,7 +341,9 @@ export interface Definition<Rpcs extends Rpc.Any, State, Change, Used extends st
   /** Metrics of the state. Default: none. */
   readonly gauges?: NoInfer<Gauges<State>>
   /** Says what else this version would get wrong in the data. Each sentence fails `synod preflight`. Default: nothing. */
-  readonly preflight?: NoInfer<(state: State, provided: ProvidedByKey) => Iterable<string>>
+  readonly preflight?: NoInfer<(state: State, provided?: ProvidedByKey) => Iterable<string>>
+  /** Says why an operator may not change a row now. `table` is a place such as "state.users". Default: any row may change. */
+  readonly guardRow?: NoInfer<(state: State, table: string, key: Key) => string | undefined>
   /**
    * The Schema of each service that middleware provides, by its key, as in `{ Caller: Schema.String }`. Its value goes
    * through the log to the handler. With `null` it stays at the node, for other middleware. Default: none.
@@ -380,6 +382,7 @@ export interface Any extends AnyContract {
   readonly stamp?: object
   readonly gauges?: object
   readonly preflight?: object
+  readonly guardRow?: object
   readonly provided?: object
   readonly watchMiddleware?: ReadonlyArray<RpcMiddleware.AnyService>
   readonly mayWatch?: object

@@ -56,6 +56,8 @@ const codecOf = memoize((ast: SchemaAST.AST) => Exact.make(schemaOf(ast)))
 export class NamedTable {
   /** As in "Shop.orders". */
   readonly name: string
+  /** As in "state.orders". */
+  readonly place: string
   readonly service: string
   readonly codec: TableCodec
   /** The fields that lead to it in the stored state. */
@@ -68,6 +70,7 @@ export class NamedTable {
   constructor(service: string, { codec, path }: PlacedTable) {
     this.path = path.filter((name) => name !== untransformed)
     this.name = [service, ...this.path].join(".")
+    this.place = ["state", ...this.path].join(".")
     this.service = service
     this.codec = codec
     this.storedPath = path

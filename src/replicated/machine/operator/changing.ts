@@ -129,10 +129,16 @@ const outcomeOf = ({ status }: Candidate, mode: Batch["mode"]): keyof Written =>
 
 const isChange = (outcome: keyof Written): boolean => outcome === "inserted" || outcome === "replaced"
 
+const objectionsTo = ({ guard }: Opened, key: Key): Problems => {
+  const message = guard(key)
+  return message === undefined ? [] : [{ path: [], message }]
+}
+
 /** What in the table stands against a row. */
 const conflictsOf = (opened: Opened, candidate: Candidate, mode: Batch["mode"]): Problems => {
   const { hasUnknownFields, key, status } = candidate
-  if (!isChange(outcomeOf(candidate, mode))) return []
+  const objections = objectionsTo(opened, key)
+  if (objections.length > 0 || !isChange(outcomeOf(candidate, mode))) return objections
   if (status === "different" && mode === "insert") {
     return [{ path: [], message: `another row already has the key ${JSON.stringify(key)}` }]
   }
@@ -241,5 +247,7 @@ export const remove = (opened: Opened, { ifVersion, key: text }: Delete): Change
   if (table.has(key)) requireOwned(opened, key)
   requireVersion(opened, key, ifVersion)
   if (!table.has(key)) throw noRow(opened, key)
+  const objections = objectionsTo(opened, key)
+  if (objections.length > 0) throw refusal(opened, "Conflict", objections)
   return [table.changed(key, undefined), { key, outcome: "deleted" }]
 }

@@ -39,9 +39,11 @@ const storedIn = ({ state }: ServiceInstance): StoredState => {
 
 const tablesIn = (instance: ServiceInstance, state: unknown, { partition: own }: Call): ReadonlyArray<Opened> =>
   tablesOf(instance.service).flatMap((named) => {
-    const [table, { placement }] = [named.in(state), instance.service]
+    const { guardRow, placement } = instance.service
+    const table = named.in(state)
+    const guard: Opened["guard"] = (key) => guardRow?.(state, named.place, key)
     const share = own && placement && { own, placement }
-    return table === undefined ? [] : [{ named, table, share, reader: storedIn(instance).reader }]
+    return table === undefined ? [] : [{ named, table, share, guard, reader: storedIn(instance).reader }]
   })
 
 const open = (instance: ServiceInstance, state: unknown, { table }: OfTable, call: Call): Opened => {

@@ -29,6 +29,8 @@ export interface Opened {
   readonly named: NamedTable
   readonly table: TableValue
   readonly reader: Context
+  /** Why its service forbids a change of a row now, if it does. */
+  readonly guard: (key: Key) => string | undefined
   /** For a table of actors in one of several partitions. */
   readonly share: { readonly own: Range; readonly placement: Placement } | undefined
 }
