@@ -3,6 +3,7 @@ import { Cause, Effect, Layer, Schema, Stream } from "effect"
 import { afterEach, expect, it, vi } from "vitest"
 import { Atoms } from "../src/atom/mod.ts"
 import { ownTable, share } from "../src/actors/tables.ts"
+import { open } from "../src/model/table/opening.ts"
 import { ActorKeys } from "../src/model/ActorKey.ts"
 import { Actor, Job, KeyValue, ProcessGroup, Table, Transaction } from "../src/mod.ts"
 import { NodeId } from "../src/model/NodeId.ts"
@@ -28,7 +29,13 @@ const register = RegisterProtocol.make({ name: "register", makeRoles: () => [] }
 const paxos = Paxos.variant({ name: "mine" })
 const generic = GenericProtocol.make({ name: "generic", makeRoles: () => [] })
 const shared = share(new ActorKeys("Room"), Lines, "lines")
-const own = ownTable(shared, { actor: null, parts: [""], read: () => Table.empty(shared.table), write: () => {} })
+const own = ownTable(shared, {
+  actor: null,
+  parts: [""],
+  read: () => open(Table.empty(shared.table)),
+  check: () => {},
+  write: () => {},
+})
 const atoms = Atoms.make(TestCluster.layer())
 const inCluster = Effect.provide(Layer.provideMerge(ProcessGroup.layer(), TestCluster.layer()))
 

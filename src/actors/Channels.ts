@@ -6,7 +6,7 @@
  *
  * @module
  */
-import { Iterable, Option, Schema } from "effect"
+import { Iterable, Option, Result, Schema } from "effect"
 import { knobs } from "../internal/knobs.ts"
 import { contains, type Range } from "../model/Partition.ts"
 import * as Table from "../model/Table.ts"
@@ -14,6 +14,7 @@ import { cut } from "../replicated/machine/snapshot/json.ts"
 import { type Channel, type Correction, Counter, Letter, type Sent } from "../services/partitions/letters.ts"
 import * as limits from "./limits.ts"
 import * as Outbox from "./Outbox.ts"
+import { Room } from "./Room.ts"
 
 const keyOf = ({ source, target }: Channel) => [target, source] as const
 
@@ -35,19 +36,21 @@ export type Channels = { readonly [Name in keyof typeof tables]: typeof tables[N
 
 const decodeEntry = Schema.decodeSync(Schema.fromJsonString(Outbox.Entry))
 
-/** Why no more may be sent to a bucket elsewhere. Half of the room is kept for the partitions that take their letters. */
-export const lackOfRoom = ({ letters }: Channels, target: number): string | undefined => {
-  const share = Table.weight(Table.unlocked(letters)) / limits.maxOutboxWeight
-  const isFull = share >= 1 ||
-    (share >= 1 / 2 && Table.count(Table.unlocked(letters), { prefix: [target] }) >= limits.minWaitingLetters)
-  return isFull ? "too many messages wait for the partition of its receiver" : undefined
+/**
+ * Whether a channel takes a message now. If not, that waits in its lane, and counts against the room of its sender. A bucket
+ * that takes its letters always gets the next one, so a partition that is down holds up no other.
+ */
+export const hasRoom = ({ letters }: Channels, { target }: Channel): boolean => {
+  const share = Table.weight(Table.unlocked(letters)) / knobs.outboxWeight
+  if (share < 1) return true
+  return Table.count(Table.unlocked(letters), { prefix: [target] }) < (share < 2 ? limits.minWaitingLetters : 1)
 }
 
 /** Moves the first message of a lane into a channel. */
 export const post = (
   channels: Channels,
   channel: Channel,
-  { fault: _, ...entry }: Outbox.Entry,
+  { fault: _fault, tier: _tier, ...entry }: Outbox.Entry,
   nowMs: number,
 ): Channels => {
   const last = Option.match(Table.get(channels.sent, keyOf(channel)), {
@@ -87,28 +90,28 @@ export const waiting = (
 const receivedOn = ({ received }: Channels, { source, target }: Channel) =>
   Option.getOrElse(Table.get(received, [target, source]), () => ({ source, target, number: 0, partial: "" }))
 
-const acceptOne = (channels: Channels, letter: Letter, nowMs: number): Channels => {
+const acceptOne = (type: string, channels: Channels, letter: Letter, nowMs: number): Channels => {
   const [{ isLast, number, source, target, text }, last] = [letter, receivedOn(channels, letter)]
   if (number !== last.number + 1) return channels
   const received = Table.set(channels.received, { source, target, number, partial: isLast ? "" : last.partial + text })
   if (!isLast) return { ...channels, received }
   const sent = decodeEntry(last.partial + text)
-  // Its sender may have lived here before a split, and the rows of its old lane may still be here.
-  const draft = { ...sent, lane: `${sent.lane} (received)`, bucket: target }
-  // Handlers that wait for room to send must not wait for themselves, so letters leave some of theirs free.
-  if (Outbox.lackOfRoom(channels.outbox, draft, limits.shareOfLetters) !== undefined) return channels
-  return { ...channels, received, outbox: Outbox.append(channels.outbox, draft, nowMs) }
+  const draft = { ...sent, lane: sent.lane + Outbox.received, bucket: target }
+  const kept = new Room(sent.hops).charge(draft, { type, outbox: channels.outbox, isLater: false })
+  if (Result.isFailure(kept)) return channels
+  return { ...channels, received, outbox: Outbox.append(channels.outbox, kept.success, nowMs) }
 }
 
 /** Takes the letters for its own buckets. Returns the counters of their channels. */
 export const accept = (
+  type: string,
   before: Channels,
   letters: ReadonlyArray<Letter>,
   own: Range,
   nowMs: number,
 ): readonly [Channels, ReadonlyArray<Counter>] => {
   const owned = letters.filter(({ target }) => contains(own, target))
-  const channels = owned.reduce((channels, letter) => acceptOne(channels, letter, nowMs), before)
+  const channels = owned.reduce((channels, letter) => acceptOne(type, channels, letter, nowMs), before)
   const distinct = new Map(owned.map(({ source, target }) => [`${source} ${target}`, { source, target }]))
   return [channels, Array.from(distinct.values(), (one) => ({ ...one, number: receivedOn(channels, one).number }))]
 }
@@ -128,6 +131,17 @@ export const drop = (channels: Channels, received: ReadonlyArray<Counter>): Chan
 
 /** Only the first piece of a message begins like this, since an entry is flat, and its texts have their quotes escaped. */
 const isFirst = ({ text }: Letter): boolean => /^\{"\w/.test(text)
+
+/** The messages that wait in the channels, apart from one whose first pieces have left. */
+export function* messagesIn({ letters }: Channels): Generator<Outbox.Entry> {
+  let text: string | undefined
+  for (const letter of letters) {
+    text = isFirst(letter) ? letter.text : text?.concat(letter.text)
+    if (!letter.isLast) continue
+    if (text !== undefined) yield decodeEntry(text)
+    text = undefined
+  }
+}
 
 const sentOn = ({ letters }: Channels, counter: Counter): Sent => {
   const range = { prefix: keyOf(counter) }

@@ -6,6 +6,7 @@
 import { Context, Effect } from "effect"
 import type * as Rpc from "effect/rpc/Rpc"
 import type { ActorKey } from "../model/ActorKey.ts"
+import type { Room } from "./Room.ts"
 
 /** An actor: the name of its type, and its key and its partition key as JSON. */
 export interface Address {
@@ -38,8 +39,7 @@ export interface Running {
   readonly address: Address
   /** The handler that has called this one directly, and waits for it. */
   readonly caller: Running | undefined
-  /** The `hops` of what it sends. */
-  readonly hops: number
+  readonly room: Room
   readonly send: (message: Message, when: unknown) => Effect.Effect<void>
   readonly call: <A, E>(to: Address, call: Effect.Effect<A, E>) => Effect.Effect<A, E>
   readonly enqueue: (job: Enqueued) => Effect.Effect<void>
@@ -49,7 +49,7 @@ export interface Running {
 /** The delivery of a message. */
 export interface Delivering {
   readonly _tag: "Delivery"
-  readonly hops: number
+  readonly room: Room
 }
 
 /** What is running. A handler inherits it from the handler that calls it, or from the delivery of its message. */

@@ -5,13 +5,19 @@
  */
 import { Clock, Effect } from "effect"
 import type { Call } from "../replicated/ReplicatedService.ts"
+import { isReplayed } from "./replayed.ts"
 
 /** The present, by the service's time and by the date. */
 export interface Now {
   readonly nowMs: number
   readonly dateMs: number
+  /** See `replayed.ts`. */
+  readonly isReplayed: boolean
 }
 
 /** The present of a call. */
-export const nowOf = ({ dateMs }: Call): Effect.Effect<Now> =>
-  Effect.map(Clock.currentTimeMillis, (nowMs) => ({ nowMs, dateMs: dateMs ?? nowMs }))
+export const nowOf = (call: Call): Effect.Effect<Now> =>
+  Effect.map(
+    Clock.currentTimeMillis,
+    (nowMs) => ({ nowMs, dateMs: call.dateMs ?? nowMs, isReplayed: isReplayed(call) }),
+  )

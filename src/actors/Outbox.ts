@@ -10,6 +10,7 @@ import { Number, Option, Schema } from "effect"
 import { violated } from "../internal/invariant.ts"
 import * as Table from "../model/Table.ts"
 import { open } from "../model/table/opening.ts"
+import { nameOfActor, shortened } from "../replicated/machine/Runnable.ts"
 import { placeOf, Progress, turnOf } from "./jobs/Progress.ts"
 import * as limits from "./limits.ts"
 
@@ -19,6 +20,14 @@ import * as limits from "./limits.ts"
  */
 export const Kind = Schema.Literals(["message", "scheduled", "timer", "job", "failed"])
 export type Kind = typeof Kind.Type
+
+/** How often the handler of an entry has failed, died or was stopped, and the latest reason. */
+const Fault = Schema.Struct({
+  attempts: Schema.Natural,
+  error: Schema.String,
+  /** The time for its next try: short after it has used up its limit, and full if an operator has asked for that try. */
+  allowance: Schema.optionalKey(Schema.Literals(["short", "full"])),
+})
 
 /** The stored form of a message, a timer or a job. `variantOf` tells them apart. */
 export const Entry = Schema.Struct({
@@ -52,8 +61,15 @@ export const Entry = Schema.Struct({
   dueMs: Schema.NullOr(Schema.Finite),
   dateMs: Schema.NullOr(Schema.Finite),
   everyMs: Schema.optionalKey(Schema.Finite),
-  /** How often its handler has failed or died, and the latest reason. */
-  fault: Schema.optionalKey(Schema.Struct({ attempts: Schema.Natural, error: Schema.String })),
+  /** One of the regular dates of a repeating timer, while `dateMs` is not. */
+  gridMs: Schema.optionalKey(Schema.Finite),
+  fault: Schema.optionalKey(Fault),
+  /** Whether a failed entry comes from a timer. Then it goes when its actor is deleted. */
+  wasTimer: Schema.optionalKey(Schema.Literal(true)),
+  /** The actor whose call or timer has begun its chain. Default: its sender. */
+  origin: Schema.optionalKey(Schema.String),
+  /** Present if it is charged to its accounts: see `Room.ts`. */
+  tier: Schema.optionalKey(Schema.String),
 })
 export type Entry = typeof Entry.Type
 
@@ -101,13 +117,36 @@ export type Draft = Omit<Entry, "number" | "dueMs">
 export const keyOf = ({ actor, kind, lane, number }: Entry): EntryKey => [actor, kind, lane, number]
 
 /** Timers weigh nothing: each has a name, so they are data like rows, and no queue. */
-const weightOf = ({ actor, fault, kind, lane, payload, provided = "" }: Draft): number =>
+export const weightOf = ({ actor, fault, kind, lane, payload, provided = "" }: Draft): number =>
   kind === "timer"
     ? 0
     : limits.entryWeight + actor.length + lane.length + payload.length + provided.length + (fault?.error.length ?? 0)
 
+/** An entry beyond the common room. */
+export type Charged = Draft & { readonly origin: string; readonly tier: string }
+
+const isCharged = (draft: Draft): draft is Charged => draft.tier !== undefined && draft.origin !== undefined
+
+/** The actor at the start of an entry's chain. `type` is that of its sender. */
+export const originOf = (type: string, { actor, origin }: Draft): string =>
+  origin ?? shortened(nameOfActor(type, actor))
+
+/** The names of the accounts that an entry is charged to. Stored rows have them, so an edit needs a new name for their index. */
+export const accounts = {
+  origin: ({ origin }: Charged): string => origin,
+  sender: ({ actor }: Charged): string => actor,
+  receiver: ({ id, lane, procedure }: Charged): string => id === undefined ? receiverOf(lane) : procedure,
+}
+export type Account = keyof typeof accounts
+
+/** An index can count rows, but not add up their weights. So it groups them by the nearest power of two. */
+export const sizeOf = (weight: number): number => Math.round(Math.log2(weight))
+
+const chargeTo = (account: Account) => (entry: Entry) =>
+  isCharged(entry) ? [entry.tier, sizeOf(weightOf(entry)), accounts[account](entry)] as const : null
+
 /**
- * The entries of all actors of a type. The indexes of jobs are built in the background after an upgrade, so calls, messages
+ * The entries of all actors of a type. Most indexes are built in the background after an upgrade, so calls, messages
  * and due work must not need them.
  */
 export const Outbox = Table.schema(Entry, {
@@ -118,6 +157,9 @@ export const Outbox = Table.schema(Entry, {
     jobTurns: ({ actor, procedure, progress }) => progress && turnOf(procedure, actor, progress),
     jobIds: ({ id, progress }) => progress && id,
     jobNames: ({ actor, name, procedure }) => name === undefined ? null : [actor, procedure, name] as const,
+    origin: chargeTo("origin"),
+    sender: chargeTo("sender"),
+    receiver: chargeTo("receiver"),
   },
   due: ({ dueMs }) => dueMs,
   dueDate: ({ dateMs }) => dateMs,
@@ -131,19 +173,13 @@ const laneOf = ({ actor, kind, lane }: Draft) => ({ prefix: [actor, kind, lane] 
 /** The least time that an entry waits. Actors that answer each other for ever then leave the cluster nearly idle. */
 export const throttleOf = ({ hops }: Pick<Entry, "hops">): number => hops < limits.maxQuickHops ? 0 : limits.throttleMs
 
-/** Why there is no room for an entry; `undefined` if there is. */
-export const lackOfRoom = (
-  outbox: Outbox,
-  draft: Draft,
-  share: number = draft.hops === 0 ? 1 : limits.shareOfMessages,
-): string | undefined => {
-  const most = limits.maxOutboxWeight * share
-  if (Table.weight(Table.unlocked(outbox)) + weightOf(draft) > most) {
-    return "too many messages and jobs of its type wait"
-  }
-  if (draft.kind === "scheduled" || Table.count(outbox, laneOf(draft)) < limits.maxLaneLength) return undefined
-  return `${limits.maxLaneLength} of its ${draft.kind}s wait already for ${draft.lane}`
-}
+/** Whether the lane of an entry has reached its limit. Scheduled messages have none until they are due. */
+export const isLaneFull = (outbox: Outbox, draft: Draft): boolean =>
+  draft.kind !== "scheduled" && Table.count(outbox, laneOf(draft)) >= limits.maxLaneLength
+
+/** The last entry in the lane of this one. */
+export const lastOf = (outbox: Outbox, draft: Draft): Entry | undefined =>
+  Option.getOrUndefined(Table.first(outbox, { ...laneOf(draft), reverse: true }))
 
 /** Whether an entry is the first of its lane. */
 export const isFirst = (outbox: Outbox, entry: Entry): boolean =>
@@ -158,11 +194,12 @@ export const recheckMsOf = ({ number }: Entry, nowMs: number): number =>
   nowMs + Number.clamp(nowMs - Math.floor(number / 1000), limits.recheckMs)
 
 /** Whether an index is complete. A read of any other makes its handler wait. */
-export const isBuilt = (outbox: Outbox, index: "jobNames" | "jobStates"): boolean => open(outbox).isBuilt(index)
+export const isBuilt = (outbox: Outbox, index: "jobNames" | "jobStates" | Account): boolean =>
+  open(outbox).isBuilt(index)
 
 /** Adds an entry at the end of its lane. */
 export const append = (outbox: Outbox, draft: Draft, nowMs: number): Outbox => {
-  const last = Option.getOrUndefined(Table.first(outbox, { ...laneOf(draft), reverse: true }))
+  const last = lastOf(outbox, draft)
   const number = Math.max(last === undefined ? 0 : last.number + 1, 1000 * Math.floor(nowMs))
   const isDue = last === undefined && (draft.kind === "message" || draft.kind === "job")
   return Table.set(outbox, { ...draft, number, dueMs: isDue ? nowMs + throttleOf(draft) : null })
@@ -182,11 +219,21 @@ export const withFault = (entry: Entry, error: string): Entry & Required<Pick<En
   fault: { attempts: (entry.fault?.attempts ?? 0) + 1, error: error.slice(0, limits.maxErrorLength).toWellFormed() },
 })
 
-/** Keeps an entry that has failed, for an operator. */
-export const park = (outbox: Outbox, entry: Entry, error: string, nowMs: number): Outbox => {
-  const { everyMs: _, ...once } = withFault(entry, error)
-  return append(outbox, { ...once, kind: "failed", dateMs: null }, nowMs)
+/** An entry that has failed, as it is kept for an operator. */
+export const failed = (entry: Entry, error: string): Draft => {
+  const { everyMs: _everyMs, gridMs: _gridMs, ...once } = withFault(entry, error)
+  return { ...once, kind: "failed", dateMs: null }
 }
 
-/** The lane of the messages for an actor, whose key is JSON. */
-export const laneTo = (service: string, key: string): string => `${service}/${key}`
+/** Keeps an entry that has failed. */
+export const park = (outbox: Outbox, entry: Entry, error: string, nowMs: number): Outbox =>
+  append(outbox, failed(entry, error), nowMs)
+
+/** The lane of the messages for an actor, whose key is JSON. It is also the actor's name for the scheduler. */
+export const laneTo: (service: string, key: string) => string = nameOfActor
+
+/** Ends the lane of a message from another partition. Its sender may have lived here before a split, and left a lane behind. */
+export const received = " (received)"
+
+/** The name of the actor to which a lane of messages leads. */
+export const receiverOf = (lane: string): string => lane.endsWith(received) ? lane.slice(0, -received.length) : lane

@@ -4,23 +4,28 @@
  *
  * @module
  */
-import { Clock, Effect, Option, Record, type Schema, SchemaIssue } from "effect"
+import { Clock, Effect, Option, Record, Result, type Schema, SchemaIssue } from "effect"
 import { memoize } from "effect/Function"
 import type * as Rpc from "effect/rpc/Rpc"
 import type { ActorKey } from "../model/ActorKey.ts"
-import { contains } from "../model/Partition.ts"
 import * as Table from "../model/Table.ts"
+import { open } from "../model/table/opening.ts"
 import { propsOf } from "../replicated/machine/annotations.ts"
 import { type Call, reenter } from "../replicated/ReplicatedService.ts"
 import * as SchemaCodec from "../runtime/SchemaCodec.ts"
 import { freshId } from "../services/Leases.ts"
-import * as Channels from "./Channels.ts"
 import type { Address, Delivering, Enqueued, Message, Running } from "./Current.ts"
+import * as Deletions from "./deletion/Deletions.ts"
+import { checkLayout } from "./deletion/guards.ts"
+import { NewRows } from "./deletion/NewRows.ts"
+import { beginPurge } from "./deletion/purge.ts"
 import { cancelNamed } from "./jobs/lifecycle.ts"
 import * as limits from "./limits.ts"
 import { nowOf } from "./Now.ts"
 import * as Outbox from "./Outbox.ts"
-import { ownTable, type SharedTable } from "./tables.ts"
+import { isReplayed, lackOfRoom } from "./replayed.ts"
+import { Room } from "./Room.ts"
+import { type Change, ownTable, type SharedTable } from "./tables.ts"
 import { type Dates, datesOf } from "./timing.ts"
 import { rowKeyOf, type State, tableIn, type Type, withSystem, withTable } from "./Type.ts"
 import type { Own } from "./types.ts"
@@ -47,7 +52,7 @@ export class Turn implements Running {
   readonly _tag = "Turn"
   state: State
   readonly caller: Running | undefined
-  readonly hops: number
+  readonly room: Room
   private readonly type: Type
   private readonly key: ActorKey
   private readonly rowKey: Table.Key
@@ -64,7 +69,7 @@ export class Turn implements Running {
     this.info = call
     this.isReadOnly = isReadOnly
     this.caller = outer?._tag === "Turn" ? outer : undefined
-    this.hops = outer?.hops ?? 0
+    this.room = outer?.room ?? new Room()
   }
 
   get address(): Address {
@@ -89,7 +94,8 @@ export class Turn implements Running {
         ownTable(table, {
           actor: key,
           parts: contract.keys.partsOf(key),
-          read: () => tableIn(this.isBeingDeleted ? this.type.empty : this.state, name),
+          read: () => this.newRowsOf(name) ?? open(tableIn(this.state, name)),
+          check: (change) => void this.changed(name, change, this.newRowsOf(name)),
           write: (change) => this.writeTable(name, change),
         })),
     }
@@ -113,43 +119,24 @@ export class Turn implements Running {
     return state
   }
 
-  private writeTable(name: string, change: (table: SharedTable) => SharedTable): void {
+  private changed(name: string, { apply, key }: Change, newRows: NewRows | undefined): SharedTable {
+    return newRows === undefined ? apply(tableIn(this.state, name)) : newRows.changed(key(), apply)
+  }
+
+  private writeTable(name: string, change: Change): void {
     this.checkWrite()
-    const table = tableIn(this.isBeingDeleted ? this.type.empty : this.state, name)
-    const changed = change(table)
-    if (changed === table) return
+    const newRows = this.newRowsOf(name)
+    const changed = this.changed(name, change, newRows)
+    if (changed === tableIn(this.state, name)) return
     this.create()
     this.state = withTable(this.state, name, changed)
+    if (newRows !== undefined) this.mark(name, change.key(), Table.has(changed, change.key()))
   }
 
-  /** Prepares for a new row or timer. The purge of an earlier life would remove those too. */
+  /** Prepares for a new row or timer. */
   private create(): void {
-    // A small actor is gone at once. If that were enough, such a handler would pass its tests, and die with real data.
-    if (this.hasDeleted) {
-      throw new Error("it added a row or a timer after it had deleted its actor; send the actor a message that does so")
-    }
-    if (this.isBeingDeleted) {
-      throw new Error(`${nameOf(this.address)} was deleted, and its rows are still being removed; try again shortly`)
-    }
+    if (isReplayed(this.info)) this.checkNotDeleted()
     if (!Table.has(this.state.actors, this.rowKey)) this.write(this.type.initial)
-  }
-
-  private get isBeingDeleted(): boolean {
-    return Table.has(this.state.system.deletions, this.address.text)
-  }
-
-  private delete(nowMs: number): void {
-    this.checkWrite()
-    const hidden = this.info.hiddenTables?.().at(0)
-    if (hidden !== undefined) {
-      throw new Error(
-        `this version lacks the table ${hidden}, so it cannot delete all of an actor; deploy one that has the table, ` +
-          "or drop it with Migration.state",
-      )
-    }
-    this.hasDeleted = true
-    const without = withTable(this.state, "actors", Table.remove(this.state.actors, this.rowKey))
-    this.state = this.type.purge(without, this.key, nowMs)
   }
 
   private checkWrite(): void {
@@ -163,6 +150,45 @@ export class Turn implements Running {
           nameOf(this.address)
         } would change while one of its handlers waits for a direct call; send it a message instead`,
       )
+    }
+  }
+
+  // Deletion.
+
+  private delete(nowMs: number): void {
+    this.checkWrite()
+    const without = withTable(this.state, "actors", Table.remove(this.state.actors, this.rowKey))
+    this.state = beginPurge(this.type, without, this.key, nowMs, this.info)
+    this.hasDeleted = true
+  }
+
+  private get deletion(): Deletions.Deletion | undefined {
+    return Deletions.pending(this.state.system.deletions, this.address.text)
+  }
+
+  /** What the handler sees of a table that still has rows from before a deletion. */
+  private newRowsOf(name: string): NewRows | undefined {
+    const { deletion, state, type } = this
+    if (deletion === undefined) return undefined
+    checkLayout(type, state, deletion)
+    return new NewRows(name, tableIn(state, name), deletion, state.system.deletions)
+  }
+
+  /** Keeps a new row or timer from a purge that is under way. */
+  private mark(table: string, key: Table.Key, exists: boolean): void {
+    const { deletion, state, type } = this
+    if (deletion === undefined) return
+    const deletions = Deletions.withMark(state.system.deletions, Deletions.markOf(deletion, table, key), exists)
+    this.state = withSystem(state, { key: type.keyWithMarks, deletions })
+  }
+
+  private checkNotDeleted(): void {
+    // A small actor is gone at once. If that were enough, such a handler would pass its tests, and die with real data.
+    if (this.hasDeleted) {
+      throw new Error("it added a row or a timer after it had deleted its actor; send the actor a message that does so")
+    }
+    if (this.deletion !== undefined) {
+      throw new Error(`${nameOf(this.address)} was deleted, and its rows are still being removed; try again shortly`)
     }
   }
 
@@ -192,24 +218,23 @@ export class Turn implements Running {
 
   send(message: Message, when: unknown): Effect.Effect<void> {
     this.checkUse(message.to.name)
-    this.checkChannel(message)
     const lane = Outbox.laneTo(message.to.name, message.to.text)
-    return Effect.flatMap(this.draftOf(message), (draft) =>
-      Effect.flatMap(this.date, (todayMs) =>
-        this.append(
-          when === undefined
-            ? { ...draft, kind: "message", lane, dateMs: null }
-            : { ...draft, kind: "scheduled", lane, ...this.delayed(datesOf("a message", when, todayMs), todayMs) },
-        )))
+    return Effect.flatMap(this.draftOf(message), (draft) => {
+      if (when === undefined) return this.append({ ...draft, kind: "message", lane, dateMs: null })
+      return Effect.flatMap(this.date, (todayMs) => {
+        const dates = this.delayed(datesOf("a message", when, todayMs), todayMs)
+        return this.append({ ...draft, kind: "scheduled", lane, ...dates }, dates.dateMs - todayMs > limits.laterMs)
+      })
+    })
   }
 
   enqueue({ job, name, orderBy, payload }: Enqueued): Effect.Effect<void> {
     this.checkUse(job)
-    const { address: { name: service, text: actor }, hops } = this
-    return Effect.flatMap(freshId, (id) => {
+    const { address: { name: service, text: actor }, room: { hops } } = this
+    return Effect.flatMap(Effect.zip(freshId, this.storedCaller(false)), ([id, caller]) => {
       const lane = orderBy === undefined ? `${job}#${id}` : Outbox.laneTo(job, orderBy)
       const own = { id, isAwaited: this.type.awaited.has(job), dateMs: null, ...name !== undefined && { name } }
-      return this.append({ actor, kind: "job", lane, service, procedure: job, payload, hops, ...own })
+      return this.append({ actor, kind: "job", lane, service, procedure: job, payload, hops, ...own, ...caller })
     })
   }
 
@@ -229,6 +254,7 @@ export class Turn implements Running {
       this.create()
       const dates = this.delayed(datesOf("a timer", timing, todayMs), todayMs)
       this.setOutbox(Table.set(this.outbox, { ...draft, kind: "timer", lane: name, number: 0, dueMs: null, ...dates }))
+      this.mark(Deletions.timers, name, true)
     })
   }
 
@@ -237,32 +263,54 @@ export class Turn implements Running {
     this.setOutbox(Table.remove(this.outbox, [this.address.text, "timer", name, 0]))
   }
 
-  private delayed(dates: Dates, todayMs: number): Dates & { readonly hops: number } {
-    const hops = dates.dateMs - todayMs >= limits.restMs ? 0 : this.hops
-    return { ...dates, hops, dateMs: Math.max(dates.dateMs, todayMs + Outbox.throttleOf({ hops })) }
+  /** A date that has passed counts as the next millisecond. A repeating timer still takes its later dates from it. */
+  private delayed(dates: Dates, todayMs: number): Dates & Pick<Outbox.Draft, "gridMs" | "hops"> {
+    const hops = dates.dateMs - todayMs >= limits.restMs ? 0 : this.room.hops
+    const dateMs = Math.max(dates.dateMs, todayMs + Math.max(1, Outbox.throttleOf({ hops })))
+    const isOffGrid = dateMs !== dates.dateMs && dates.everyMs !== undefined && !isReplayed(this.info)
+    return { ...dates, hops, dateMs, ...isOffGrid && { gridMs: dates.dateMs } }
   }
 
   private draftOf(message: Message): Effect.Effect<Omit<Outbox.Draft, "kind" | "lane" | "dateMs">> {
     const { rpc, to } = message
-    return Effect.zipWith(encode(message), Effect.context<never>(), (payload, context) => ({
+    return Effect.zipWith(encode(message), this.storedCaller(propsOf(rpc).middlewares.size > 0), (payload, caller) => ({
       actor: this.address.text,
       service: to.name,
       procedure: rpc._tag,
       payload,
-      hops: this.hops,
-      ...propsOf(rpc).middlewares.size > 0 && { provided: JSON.stringify(this.type.provided.encode(context)) },
+      hops: this.room.hops,
+      ...caller,
     }))
   }
 
-  private append(draft: Outbox.Draft): Effect.Effect<void> {
+  private storedCaller(hasMiddleware: boolean): Effect.Effect<Pick<Outbox.Draft, "provided">> {
+    return Effect.map(Effect.context<never>(), (context) => {
+      const provided = this.type.encodeCaller(context, hasMiddleware, this.info)
+      return provided === undefined ? {} : { provided }
+    })
+  }
+
+  private append(draft: Outbox.Draft, isLater = false): Effect.Effect<void> {
     return Effect.map(Clock.currentTimeMillis, (nowMs) => {
       this.checkWrite()
-      const lack = Outbox.lackOfRoom(this.outbox, draft)
-      if (lack !== undefined) {
-        throw new Error(`${nameOf(this.address)} cannot send now: ${lack}; "synod messages list" shows what is stuck`)
-      }
-      this.setOutbox(Outbox.append(this.outbox, draft, nowMs))
+      this.setOutbox(Outbox.append(this.outbox, this.admit(draft, isLater), nowMs))
     })
+  }
+
+  private admit(draft: Outbox.Draft, isLater: boolean): Outbox.Draft {
+    const { address, info, outbox, room } = this
+    if (!isReplayed(info)) {
+      return Result.getOrElse(room.admit(draft, { type: address.name, outbox, isLater }), (lack) => this.refuse(lack))
+    }
+    const lack = lackOfRoom(outbox, draft)
+    return lack === undefined ? draft : this.refuse(lack)
+  }
+
+  /** A call is refused. The handler of a message or a timer dies instead, so its entry is listed, and tried again. */
+  private refuse(lack: string): never {
+    const why = `${nameOf(this.address)} cannot send now: ${lack}; "synod messages list" shows what is stuck`
+    if (this.room.hops === 0) this.info.refuse?.(why)
+    throw new Error(why)
   }
 
   private get outbox(): Outbox.Outbox {
@@ -271,14 +319,6 @@ export class Turn implements Running {
 
   private setOutbox(outbox: Outbox.Outbox): void {
     this.state = withSystem(this.state, { outbox })
-  }
-
-  private checkChannel({ key, to }: Message): void {
-    const { partition } = this.info
-    const bucket = partition && this.type.receivers.get(to.name)?.bucketOf(key)
-    if (partition === undefined || bucket === undefined || contains(partition, bucket)) return
-    const lack = Channels.lackOfRoom(this.state.system, bucket)
-    if (lack !== undefined) throw new Error(`${nameOf(this.address)} cannot send now: ${lack}; see "synod partitions"`)
   }
 
   private checkUse(name: string): void {

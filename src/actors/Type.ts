@@ -1,10 +1,9 @@
 /**
- * A type of actor in the form that its service runs: the Schema of the service's state, and what is done to that state
- * for a whole actor.
+ * A type of actor in the form that its service runs: the Schema of the service's state, and how to find things there.
  *
  * @module
  */
-import { Effect, Iterable, Option, Record, Schema } from "effect"
+import { type Context, Effect, Option, Record, Schema } from "effect"
 import { violated } from "../internal/invariant.ts"
 import { messageOf } from "../internal/messageOf.ts"
 import type { ActorKey, ActorKeys } from "../model/ActorKey.ts"
@@ -12,35 +11,24 @@ import { contains, type Range } from "../model/Partition.ts"
 import * as Storable from "../model/storable/Storable.ts"
 import * as Table from "../model/Table.ts"
 import { Provided } from "../replicated/machine/Provided.ts"
+import type { ProvidedByKey } from "../replicated/machine/Service.ts"
+import type { Any, Call } from "../replicated/ReplicatedService.ts"
 import * as SchemaCodec from "../runtime/SchemaCodec.ts"
 import * as Channels from "./Channels.ts"
 import type { Contract } from "./contract.ts"
+import { Deletions } from "./deletion/Deletions.ts"
+import { isReplayed } from "./replayed.ts"
+import * as StoredCallers from "./StoredCallers.ts"
 import type { Worker } from "./jobs/Work.ts"
-import { purgeRows } from "./limits.ts"
 import { type Entry, type EntryKey, Outbox } from "./Outbox.ts"
-import {
-  allWithin,
-  share,
-  type Shared,
-  type SharedTable,
-  showing,
-  type StoredRow,
-  type Wrapping,
-  wrappingOf,
-} from "./tables.ts"
+import { share, type Shared, type SharedTable, showing, type StoredRow, type Wrapping, wrappingOf } from "./tables.ts"
 import type { StateIndexes } from "./types.ts"
-
-/** A deleted actor whose rows or timers are not all gone yet. `actor` is its key, as JSON. */
-export const Deletion = Schema.Struct({ actor: Schema.String, dueMs: Schema.Finite })
-export type Deletion = typeof Deletion.Type
-
-const Deletions = Table.schema(Deletion, { key: ({ actor }) => actor, due: ({ dueMs }) => dueMs, protected: true })
 
 /** The part of the state that belongs to Synod. */
 export interface System extends Channels.Channels {
-  /** See `ActorKeys.shape`. A version with another key would not find the actors, so it must not read this state. */
+  /** `ActorKeys.shape`, or `Type.keyWithMarks`. A version with another key would not find the actors, so it must not read this state. */
   readonly key: string
-  readonly deletions: typeof Deletions.Type
+  readonly deletions: Deletions
   /** Under Mencius, jobs go through a queue until this is set: see `jobs/legacy.ts`. */
   readonly keepsJobs?: true
 }
@@ -59,7 +47,7 @@ export const withSystem = (state: State, changed: Partial<System>): State =>
   Object.assign({}, state, { system: { ...state.system, ...changed } })
 
 /** The parts of a definition that decide what is stored. */
-export interface Storage {
+export interface Storage extends Pick<Any, "migrations"> {
   readonly state?: Schema.Codec<unknown, unknown>
   readonly initial?: unknown
   readonly tables?: { readonly [name: string]: Schema.Top }
@@ -91,10 +79,14 @@ export class Type {
   readonly states: Wrapping
   readonly initial: unknown
   readonly tables: Readonly<Record<string, Shared>>
-  readonly provided: Provided
+  /** How many of its migrations may have moved rows to another table or key. */
+  readonly layout: number
+  /** Older versions of Synod would purge a deleted actor's new rows too. With this in `system.key`, they refuse the state. */
+  readonly keyWithMarks: string
   readonly schema: Schema.Codec<State, unknown>
   /** The state of a service without actors. */
   readonly empty: State
+  private readonly provided: Provided
   private readonly indexes: StateIndexes<ActorKey, unknown>
 
   /** Throws if the definition is invalid. */
@@ -106,7 +98,7 @@ export class Type {
     awaited: Iterable<string>,
   ) {
     const { keys, name } = this.contract = contract
-    const { indexes = {}, provided = {}, state = Schema.Struct({}), tables = {} } = storage
+    const { indexes = {}, migrations = [], provided = {}, state = Schema.Struct({}), tables = {} } = storage
     const refuse = (problem: string) => new TypeError(`the actor "${name}": ${problem}`)
     const taken = takenNames.find((table) => Object.hasOwn(tables, table))
     if (taken !== undefined) throw refuse(`a table cannot be named "${taken}"; give it another name`)
@@ -114,6 +106,8 @@ export class Type {
     this.uses = new Set([...this.receivers.keys(), ...jobs.keys()])
     this.jobs = jobs
     this.indexes = indexes
+    this.layout = migrations.filter((step) => step?.table === undefined).length
+    this.keyWithMarks = `${keys.shape}, with marks`
     this.awaited = new Set(awaited)
     this.states = wrappingOf(keys, state, `the state of the actor "${name}"`)
     this.initial = initialOf(state, storage.state === undefined ? {} : storage.initial, refuse)
@@ -125,7 +119,7 @@ export class Type {
     })
     const message = `the key of "${name}" is now (${keys.shape}), but a key can never change; define another actor`
     const system = Schema.Struct({
-      key: Schema.Literal(keys.shape).annotate({ message }),
+      key: Schema.Literals([keys.shape, this.keyWithMarks]).annotate({ message }),
       outbox: Outbox,
       deletions: Deletions,
       keepsJobs: Schema.optionalKey(Schema.Literal(true)),
@@ -166,32 +160,20 @@ export class Type {
     ]
   }
 
-  /** Removes some rows and timers of a deleted actor. If there are more, it is due for another step. */
-  purge(state: State, key: ActorKey, nowMs: number): State {
-    const { keys } = this.contract
-    const actor = keys.textOf(key)
-    let room = purgeRows
-    const some = <K>(all: Iterable<K>): ReadonlyArray<K> => {
-      const taken = Array.from(Iterable.take(all, room))
-      room -= taken.length
-      return taken
-    }
-    const { deletions, outbox } = state.system
-    const timers = some(Table.keys(outbox, { prefix: [actor, "timer"] }))
-    const rest = Object.keys(this.tables).sort().reduce((state, name) => {
-      const table = tableIn(state, name)
-      return withTable(state, name, Table.removeMany(table, some(Table.keys(table, allWithin(keys.partsOf(key))))))
-    }, state)
-    // The next step is due at once, but a due row must change its time.
-    const isSame = Option.exists(Table.get(deletions, actor), ({ dueMs }) => dueMs === nowMs)
-    return withSystem(rest, {
-      outbox: Table.removeMany(outbox, timers),
-      deletions: room === 0
-        ? Table.set(deletions, { actor, dueMs: isSame ? nowMs - 1 : nowMs })
-        : Table.remove(deletions, actor),
-    })
+  /** The caller that an entry keeps, as JSON. `hasMiddleware` says whether the entry's procedure has any. */
+  encodeCaller(context: Context.Context<never>, hasMiddleware: boolean, call: Call): string | undefined {
+    if (!isReplayed(call)) return StoredCallers.encode(schemasOf(call), context)
+    return hasMiddleware ? JSON.stringify(this.provided.encode(context)) : undefined
+  }
+
+  /** The services of a stored caller, or an error message. */
+  decodeCaller(json: string, call: Call): Context.Context<never> | string {
+    return isReplayed(call) ? this.provided.decode(JSON.parse(json)) : StoredCallers.decode(schemasOf(call), json)
   }
 }
+
+const schemasOf = ({ providedSchemas }: Call): ProvidedByKey =>
+  providedSchemas?.() ?? violated("a call lacks the Schemas of the provided services")
 
 /** A table of the service. */
 export const tableIn = (state: State, name: string): SharedTable =>

@@ -14,12 +14,15 @@ import { type Call, dispatch, type Program, reenter } from "../replicated/Replic
 import type { Channel } from "../services/partitions/letters.ts"
 import * as Channels from "./Channels.ts"
 import { Current } from "./Current.ts"
+import { isOldTimer } from "./deletion/Deletions.ts"
 import * as Faults from "./faults.ts"
 import * as Jobs from "./jobs/handlers.ts"
 import * as Lifecycle from "./jobs/lifecycle.ts"
 import * as limits from "./limits.ts"
 import { type Now, nowOf } from "./Now.ts"
 import * as Outbox from "./Outbox.ts"
+import { Room } from "./Room.ts"
+import * as Timers from "./timers.ts"
 import { type State, type Type, withSystem } from "./Type.ts"
 
 const change = (state: State, f: (outbox: Outbox.Outbox) => Outbox.Outbox): State =>
@@ -29,37 +32,34 @@ function* backOff(state: State, entry: Outbox.Entry, error: string, now: Now): P
   return withSystem(state, { outbox: yield* Faults.backOff(state.system.outbox, entry, error, now) })
 }
 
-/** A timer is gone, or set for its next time, before its handler runs. So that can set or cancel it. */
-const fired = (outbox: Outbox.Outbox, { fault: _, ...timer }: Outbox.Timer, { dateMs }: Now): Outbox.Outbox => {
-  if (timer.everyMs === undefined) return Table.remove(outbox, Outbox.keyOf(timer))
-  const missed = Math.max(0, Math.floor((dateMs - timer.dateMs) / timer.everyMs))
-  return Table.set(outbox, { ...timer, hops: 0, dateMs: timer.dateMs + (missed + 1) * timer.everyMs })
-}
-
-const handle = ({ provided: schemas }: Type, entry: Outbox.Entry): Effect.Effect<Wire.Exit> =>
+const handle = (type: Type, entry: Outbox.Entry, call: Call): Effect.Effect<Wire.Exit> =>
   Effect.suspend(() => {
-    const provided = entry.provided === undefined ? Context.empty() : schemas.decode(JSON.parse(entry.provided))
+    const provided = entry.provided === undefined ? Context.empty() : type.decodeCaller(entry.provided, call)
     if (typeof provided === "string") return Effect.die(new Error(provided))
-    const context = Context.add(provided, Current, { _tag: "Delivery", hops: entry.hops + 1 })
+    const room = new Room(entry.hops + 1, { type: type.contract.name, entry })
+    const context = Context.add(provided, Current, { _tag: "Delivery", room })
     return Effect.provideContext(dispatch(entry.service, entry.procedure, JSON.parse(entry.payload)), context)
   })
 
-function* run(type: Type, state: State, { _tag, entry }: Outbox.Variant, now: Now): Program<State> {
+function* run(type: Type, state: State, { _tag, entry }: Outbox.Variant, now: Now, call: Call): Program<State> {
   const isTimer = _tag === "Timer"
-  const given = isTimer ? change(state, (outbox) => fired(outbox, entry, now)) : state
-  const [handled, ended] = yield* reenter(given, handle(type, entry))
+  const given = isTimer ? change(state, (outbox) => Timers.fired(outbox, entry, now)) : state
+  const [handled, ended] = yield* reenter(given, handle(type, entry, call))
   if (Exit.isFailure(ended)) return yield* backOff(state, entry, Faults.reasonOf(ended.cause), now)
   const exit = ended.value
   if (exit._tag === "Died") return yield* backOff(state, entry, exit.defect, now)
   const next = isTimer ? handled : change(handled, (outbox) => Outbox.remove(outbox, entry, now.nowMs))
   if (exit._tag === "Success") return next
   const error = JSON.stringify(exit.error)
-  // Only a timer adds weight by failing, and one that repeats could do so without end.
-  const lack = isTimer ? Outbox.lackOfRoom(state.system.outbox, { ...entry, kind: "failed", hops: 1 }) : undefined
-  if (lack !== undefined) return yield* backOff(state, entry, error, now)
+  const outbox = isTimer
+    ? Timers.park(next.system.outbox, entry, error, now)
+    : Outbox.park(next.system.outbox, entry, error, now.nowMs)
+  if (outbox === undefined) return yield* backOff(state, entry, error, now)
   yield* Faults.warn(entry, `has failed with ${error}`)
-  return change(next, (outbox) => Outbox.park(outbox, entry, error, now.nowMs))
+  return withSystem(next, { outbox })
 }
+
+const crowded = 'too many messages wait for other partitions; "synod partitions" shows whether one is down'
 
 const misplaced = "this version expects its actor in another partition; go back to the earlier partitionKey"
 
@@ -84,16 +84,19 @@ export function* deliver(type: Type, state: State, entry: Outbox.Entry, call: Ca
   if (variant._tag === "Scheduled") {
     return change(state, () => Outbox.append(without(), { ...entry, kind: "message", dateMs: null }, now.nowMs))
   }
-  if (variant._tag === "Timer" && Table.has(state.system.deletions, entry.actor)) return change(state, without)
+  if (variant._tag === "Timer" && isOldTimer(state.system.deletions, entry.actor, entry.lane)) {
+    return change(state, without)
+  }
   if (call.isFull === true && (entry.hops >= limits.maxHopsWhenFull || entry.everyMs !== undefined)) {
     return change(state, Table.set(Faults.postponed(entry, limits.fullPauseMs, now)))
   }
   const channel = partition && channelOf(type, entry, partition)
   if (channel !== undefined) {
     if (entry.bucket !== undefined) return yield* backOff(state, entry, misplaced, now)
+    if (!Channels.hasRoom(state.system, channel)) return yield* backOff(state, entry, crowded, now)
     return withSystem(state, Channels.post(state.system, channel, entry, now.nowMs))
   }
-  if (variant._tag !== "Job") return yield* run(type, state, variant, now)
+  if (variant._tag !== "Job") return yield* run(type, state, variant, now, call)
   return withSystem(state, { outbox: yield* Jobs.onDue(type, state.system, variant.entry, call) })
 }
 
@@ -103,13 +106,15 @@ export const retry = (outbox: Outbox.Outbox, entry: Outbox.Entry, now: Now): Out
   switch (variant._tag) {
     case "FailedJob":
     case "FailedMessage": {
-      const { fault: _fault, progress: _progress, ...draft } = entry
-      const again = { ...draft, kind: variant._tag === "FailedJob" ? "job" : "message", hops: 0 } as const
+      const { fault: _fault, progress: _progress, wasTimer, ...draft } = entry
+      const lane = wasTimer ? Outbox.laneTo(entry.service, entry.actor) : entry.lane
+      const again = { ...draft, lane, kind: variant._tag === "FailedJob" ? "job" : "message", hops: 0 } as const
       return Outbox.append(Table.remove(outbox, Outbox.keyOf(entry)), again, now.nowMs)
     }
     case "Job":
       return Lifecycle.hasten(outbox, variant.entry, now)
     default:
-      return entry.fault === undefined ? undefined : Table.set(outbox, Faults.postponed(entry, 0, now))
+      if (entry.fault === undefined) return undefined
+      return Table.set(outbox, Faults.postponed(now.isReplayed ? entry : Faults.allowing(entry, "full"), 0, now))
   }
 }

@@ -4,15 +4,20 @@
  * @module
  */
 import { Cause, Effect } from "effect"
+import { violated } from "../internal/invariant.ts"
 import * as Table from "../model/Table.ts"
+import type { Allowance, Stop } from "../replicated/machine/Service.ts"
 import type { Program } from "../replicated/ReplicatedService.ts"
 import * as limits from "./limits.ts"
 import type { Now } from "./Now.ts"
 import * as Outbox from "./Outbox.ts"
 
-/** An entry that is due again after a while. */
-export const postponed = (entry: Outbox.Entry, waitMs: number, { dateMs, nowMs }: Now): Outbox.Entry =>
-  entry.kind === "timer" ? { ...entry, dateMs: dateMs + waitMs } : { ...entry, dueMs: nowMs + waitMs }
+/** An entry that is due again after a while. A repeating timer remembers its regular dates. */
+export const postponed = (entry: Outbox.Entry, waitMs: number, { dateMs, isReplayed, nowMs }: Now): Outbox.Entry => {
+  if (entry.dateMs === null) return { ...entry, dueMs: nowMs + waitMs }
+  const grid = entry.everyMs !== undefined && !isReplayed && { gridMs: entry.gridMs ?? entry.dateMs }
+  return { ...entry, ...grid, dateMs: dateMs + waitMs }
+}
 
 /** Lists an entry as faulty, and postpones it. */
 export function* backOff(
@@ -27,6 +32,20 @@ export function* backOff(
   if (entry.fault === undefined) yield* warn(entry, `is stuck, and will be tried again: ${error}`)
   return Table.set(outbox, postponed(faulty, waitMs, now))
 }
+
+/** Lists an entry whose handler was stopped. One that has had its whole time limit must not cost others that again. */
+export function* stopped(outbox: Outbox.Outbox, entry: Outbox.Entry, stop: Stop, now: Now): Program<Outbox.Outbox> {
+  const earlier = entry.fault?.allowance === "short" ? entry.fault : undefined
+  const listed = yield* backOff(outbox, entry, earlier?.error ?? stop.message, now)
+  if (!stop.hadFullLimit && earlier === undefined) return listed
+  return Table.modify(listed, Outbox.keyOf(entry), (faulty) => allowing(faulty, "short"))
+}
+
+/** Sets the time for the next try of a faulty entry. */
+export const allowing = (entry: Outbox.Entry, allowance: Allowance): Outbox.Entry => ({
+  ...entry,
+  fault: { ...entry.fault ?? violated("an entry without a fault gets an allowance"), allowance },
+})
 
 export const warn = ({ actor, kind, procedure, service }: Outbox.Entry, problem: string): Effect.Effect<void> =>
   Effect.logWarning(`the ${kind} ${service}.${procedure} from ${actor} ${problem}; see "synod messages list"`)

@@ -11,21 +11,21 @@ import * as Table from "../model/Table.ts"
 import { Internal, propsOf, ReadOnly } from "../replicated/machine/annotations.ts"
 import { Placement } from "../replicated/machine/partitions/Placement.ts"
 import { programOf } from "../replicated/machine/programOf.ts"
+import type { ProvidedByKey } from "../replicated/machine/Service.ts"
 import * as ReplicatedService from "../replicated/ReplicatedService.ts"
 import { queueOf } from "../services/stores/queue/ofActors.ts"
 import * as Admin from "./admin.ts"
 import { addressed, type Contract, contractOf } from "./contract.ts"
 import { Current } from "./Current.ts"
-import { deliver } from "./delivery.ts"
+import { describeMoved, guardRow } from "./deletion/guards.ts"
 import type { AnyJob } from "./Job.ts"
 import * as Queues from "./jobs/queues.ts"
 import { noteUser } from "./jobs/Work.ts"
-import { nowOf } from "./Now.ts"
-import type * as Outbox from "./Outbox.ts"
+import { onDueOf } from "./onDue.ts"
 import { placementOf } from "./placement.ts"
 import * as System from "./system.ts"
 import { Turn } from "./Turn.ts"
-import { type Deletion, type State, type Storage, Type } from "./Type.ts"
+import { type State, type Storage, Type } from "./Type.ts"
 import type { Usable } from "./types.ts"
 import * as Unreadable from "./unreadable.ts"
 
@@ -34,7 +34,7 @@ type Handle = (payload: unknown, self: unknown) => ReplicatedService.Body<unknow
 type ByName<A> = { readonly [name: string]: A | undefined }
 
 /** A definition without its types. */
-export interface Definition extends Storage, Pick<ReplicatedService.Any, "migrations" | "open" | "version"> {
+export interface Definition extends Storage, Pick<ReplicatedService.Any, "open" | "version"> {
   readonly uses?: ReadonlyArray<Usable>
   readonly handlers: ByName<Handle>
   readonly onResult?: ByName<Handle>
@@ -154,16 +154,7 @@ export const implement = (actor: Usable, definition: Definition): ReplicatedServ
     uses: jobs.flatMap(({ worker }) => worker.uses),
     singletons: Object.fromEntries(jobs.map(({ name, worker }) => [queueOf(name), worker.run])),
     handlers: { ...Object.fromEntries(wrapped), ...System.handlersOf(type) },
-    onDue: {
-      system: {
-        *outbox(state: State, entry: Outbox.Entry, call: Call) {
-          return [yield* deliver(type, state, entry, call)]
-        },
-        *deletions(state: State, { actor }: Deletion, call: Call) {
-          return [type.purge(state, JSON.parse(actor), (yield* nowOf(call)).nowMs)]
-        },
-      },
-    },
+    onDue: { system: onDueOf(type) },
     whenFull: {
       ...Record.map(
         { ...definition.whenFull },
@@ -173,7 +164,11 @@ export const implement = (actor: Usable, definition: Definition): ReplicatedServ
     },
     mayWatch: () => Effect.succeed(false),
     gauges: gaugesOf(name),
-    preflight: ({ system }: State) => Unreadable.describeAll(receivers, system.outbox),
+    *preflight(state: State, schemas: ProvidedByKey) {
+      yield* Unreadable.describeAll(receivers, schemas, state.system)
+      yield* describeMoved(type, state)
+    },
+    guardRow: (state: State, table: string, key: Table.Key) => guardRow(type, state, table, key),
     ...{ migrations, open, provided, version },
   }
   // The types of `Actor.implement` ensure handlers that match the procedures.

@@ -4,14 +4,17 @@
  * @module
  */
 
-/** The most messages that may wait between one sender and one receiver, and the most jobs with one order key. */
+/** A call cannot add to a lane with so many entries: messages to one receiver, or jobs with one order key. */
 export const maxLaneLength = 10_000
 
-/** The most that the messages and jobs of one type of actor may weigh, in UTF-16 units. */
-export const maxOutboxWeight = 268_435_456
+/** Neither can a chain of so many messages, each sent by the handler of the last. It may be a storm. */
+export const stormHops = 16
 
-/** The handlers of messages may fill only this share of that, so a storm of messages leaves room for calls. */
-export const shareOfMessages = 1 / 2
+/** The most that one run may send, in UTF-16 units. */
+export const maxRunWeight = 2 ** 26
+
+/** A message that waits longer than this is for a later day, and must leave room for today's. */
+export const laterMs = 86_400_000
 
 /** What a message weighs besides its texts. */
 export const entryWeight = 128
@@ -43,8 +46,8 @@ export const purgeRows = 64
 /** The longest error that is kept with a message, in UTF-16 units. */
 export const maxErrorLength = 1000
 
-/** Messages from other partitions may fill only this share of an outbox. */
-export const shareOfLetters = 1 / 4
+/** The most that the payloads on a page of an operator's list weigh, unless it has only one. */
+export const fullPageWeight = 2 ** 20
 
 /** So many letters may wait for a bucket even while other buckets hold up half of the room. */
 export const minWaitingLetters = 100

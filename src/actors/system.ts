@@ -18,7 +18,9 @@ import * as Jobs from "./jobs/handlers.ts"
 import * as Lifecycle from "./jobs/lifecycle.ts"
 import * as Workers from "./jobs/procedures.ts"
 import * as Queues from "./jobs/queues.ts"
+import { fullPageWeight } from "./limits.ts"
 import { nowOf } from "./Now.ts"
+import type { Entry, Outbox } from "./Outbox.ts"
 import { type State, type Type, withSystem } from "./Type.ts"
 
 type Procedures = Admin.Procedures | Letters.Procedures | Workers.Procedures | OfActors.Procedures
@@ -41,6 +43,18 @@ export const whenFull: WhenFull<Procedures> = {
   "~letters.Realign": letIn,
 }
 
+/** Entries come with their payloads, so a page also ends by weight. */
+const pageOf = (outbox: Outbox, paging: Table.Paging, onlyFaulty: boolean): Table.Page<Entry> => {
+  const range = onlyFaulty ? { after: paging.after, index: "faulty" } as const : { after: paging.after }
+  let limit = 0
+  let weight = 0
+  for (const { payload } of Table.range(outbox, range)) {
+    weight += payload.length
+    if (weight > fullPageWeight || ++limit === paging.limit) break
+  }
+  return Table.page(outbox, { ...paging, ...range, limit: Math.max(1, limit) })
+}
+
 export const handlersOf = (type: Type): Handlers<Procedures, State, never> => {
   return {
     ...Jobs.handlersOf(type),
@@ -53,7 +67,7 @@ export const handlersOf = (type: Type): Handlers<Procedures, State, never> => {
       return [state, { ...page, rows: rows.map(({ actor }) => actor), positions }]
     },
     *_messages(state, { onlyFaulty, ...paging }, { partition }) {
-      const page = Table.page(state.system.outbox, onlyFaulty ? { ...paging, index: "faulty" } : paging)
+      const page = pageOf(state.system.outbox, paging, onlyFaulty)
       return [state, {
         ...page,
         rows: page.rows.filter((one) => !partition?.isSweeping || type.isOwned(one, partition)),
@@ -74,7 +88,8 @@ export const handlersOf = (type: Type): Handlers<Procedures, State, never> => {
     },
     *"~letters.Accept"(state, { letters }, call) {
       if (call.partition?.mode !== "serving") return [state, []]
-      const [channels, received] = Channels.accept(state.system, letters, call.partition, (yield* nowOf(call)).nowMs)
+      const { nowMs } = yield* nowOf(call)
+      const [channels, received] = Channels.accept(type.contract.name, state.system, letters, call.partition, nowMs)
       return [withSystem(state, channels), received]
     },
     *"~letters.Counters"(state, range, { partition }) {

@@ -10,7 +10,9 @@ import type { ActorKey, ActorKeys } from "../model/ActorKey.ts"
 import * as Table from "../model/Table.ts"
 import type { KeyOf, Options } from "../model/table/Definition.ts"
 import { type AnyRange, checked, compare, type Key, type Part, rangeForms } from "../model/table/Key.ts"
+import { pageOf } from "../model/table/paging.ts"
 import { definedBy } from "../model/table/schema.ts"
+import type { TableValue } from "../model/table/value.ts"
 import type { OwnTable } from "./types.ts"
 
 /** A row of a service's table. */
@@ -127,10 +129,10 @@ const withoutTextPrefix = ({ prefix, ...range }: AnyRange): AnyRange => {
 }
 
 /** A range of one actor's rows. Whatever it is given, a cursor too, its prefix keeps it within that actor. */
-const rangeWithin = (parts: Parts, query: AnyRange): Table.Query<Key, Table.Indexes> => {
+const rangeWithin = (parts: Parts, query: AnyRange): AnyRange => {
   const { after, equals, gt, gte, index, lt, lte, prefix, reverse } = withoutTextPrefix(query)
   const at = (key: Key | undefined) => key === undefined ? undefined : within(parts, key)
-  const range: AnyRange = {
+  return {
     index,
     reverse,
     after,
@@ -141,19 +143,26 @@ const rangeWithin = (parts: Parts, query: AnyRange): Table.Query<Key, Table.Inde
     lt: at(lt),
     lte: at(lte),
   }
-  // The types of a range depend on those of its keys, which are erased here.
-  return range as Table.Query<Key, Table.Indexes>
 }
 
-/** The rows of one actor. */
-export const allWithin = (parts: Parts): Table.Query<Key, Table.Indexes> => rangeWithin(parts, {})
+/** What a handler can ask of a table. */
+export type Readable = Pick<TableValue, "count" | "first" | "get" | "getBy" | "has" | "within">
+
+/** A change of one row. */
+export interface Change {
+  /** Its key in the service's table. Few changes need it. */
+  readonly key: () => Key
+  readonly apply: (table: SharedTable) => SharedTable
+}
 
 /** How a table reaches the state of a running handler. */
 export interface Access {
   readonly actor: ActorKey
   readonly parts: Parts
-  readonly read: () => SharedTable
-  readonly write: (change: (table: SharedTable) => SharedTable) => void
+  readonly read: () => Readable
+  /** Throws what the change would throw, but does not make it. */
+  readonly check: (change: Change) => void
+  readonly write: (change: Change) => void
 }
 
 const queryForms = { ...rangeForms, limit: "number", until: "any" } as const
@@ -161,38 +170,51 @@ const queryForms = { ...rangeForms, limit: "number", until: "any" } as const
 /** The table of one actor, as its handlers see it. */
 export const ownTable = (
   { keyOf, unwrap, wrap }: Shared,
-  { actor, parts, read, write }: Access,
+  { actor, check, parts, read, write }: Access,
 ): OwnTable<unknown, Key, Table.Indexes> => {
-  const reading = <A>(use: (table: SharedTable) => A) => Effect.sync(() => use(read()))
-  const writing = (change: (table: SharedTable) => SharedTable) => Effect.sync(() => write(change))
+  const reading = <A>(use: (table: Readable) => A) => Effect.sync(() => use(read()))
+  const writing = (key: Key, apply: Change["apply"]) =>
+    Effect.sync(() => write({ key: () => within(parts, key), apply }))
+  // The table has no other rows.
+  const ownRow = (stored: unknown) => unwrap(stored as StoredRow)
+  const found = (stored: unknown) => Option.map(Option.fromUndefinedOr(stored), ownRow)
   const range = (query: AnyRange = {}) => {
     checkOptions<object>("a range of an actor's table", query, queryForms, "all")
     return rangeWithin(parts, query)
   }
+  const setting = (row: unknown): Change => ({
+    key: () => within(parts, keyOf(row)),
+    apply: (table) => Table.set(table, wrap(actor, row)),
+  })
   return {
-    get: (key) => reading((table) => Option.map(Table.get(table, within(parts, key)), unwrap)),
-    has: (key) => reading((table) => Table.has(table, within(parts, key))),
-    getBy: (index, key) => reading((table) => Option.map(Table.getBy(table, index, within(parts, key)), unwrap)),
-    first: (query) => reading((table) => Option.map(Table.first(table, range(query)), unwrap)),
-    count: (query) => reading((table) => Table.count(table, range(query))),
+    get: (key) => reading((table) => found(table.get(within(parts, key)))),
+    has: (key) => reading((table) => table.has(within(parts, key))),
+    getBy: (index, key) => reading((table) => found(table.getBy(String(index), within(parts, key)))),
+    first: (query) => reading((table) => found(table.first(range(query)))),
+    count: (query) => reading((table) => table.count(range(query))),
     range: (query) =>
-      reading((table) => Array.from(Iterable.take(Table.range(table, range(query)), query?.limit ?? Infinity), unwrap)),
+      reading((table) =>
+        Array.from(Iterable.take(table.within(range(query)), query?.limit ?? Infinity), ([, row]) => ownRow(row))
+      ),
     page: (query) =>
       reading((table) => {
-        const page = Table.page(table, { ...range(query), limit: query.limit, until: query.until })
-        return { ...page, rows: page.rows.map(unwrap) }
+        const paging = { ...range(query), limit: query.limit, until: query.until }
+        const page = pageOf(table.within(paging), paging)
+        return { ...page, rows: page.rows.map(ownRow) }
       }),
-    set: (row) => writing((table) => Table.set(table, wrap(actor, row))),
+    set: (row) => Effect.sync(() => write(setting(row))),
     insert: (row) =>
       Effect.suspend(() => {
-        const inserted = Table.insert(read(), wrap(actor, row))
-        if (Result.isSuccess(inserted)) return writing((table) => Table.set(table, wrap(actor, row)))
-        const { index, key } = inserted.failure
+        const apply = (table: SharedTable) => Result.getOrThrow(Table.insert(table, wrap(actor, row)))
+        const tried = Result.try(() => check({ ...setting(row), apply }))
+        if (Result.isSuccess(tried)) return Effect.sync(() => write(setting(row)))
+        if (!(tried.failure instanceof Table.DuplicateKey)) throw tried.failure
+        const { index, key } = tried.failure
         return Effect.fail(new Table.DuplicateKey({ index, key: index === null ? keyOf(row) : own(parts, key) }))
       }),
     modify: (key, f) =>
-      writing((table) => Table.modify(table, within(parts, key), (row) => wrap(actor, f(unwrap(row))))),
-    remove: (key) => writing((table) => Table.remove(table, within(parts, key))),
+      writing(key, (table) => Table.modify(table, within(parts, key), (row) => wrap(actor, f(unwrap(row))))),
+    remove: (key) => writing(key, (table) => Table.remove(table, within(parts, key))),
   }
 }
 

@@ -38,7 +38,7 @@ const dateMsOf = (subject: string, at: unknown): number => {
   )
 }
 
-/** Throws if the options are invalid. A date that has passed counts as the next millisecond. */
+/** Throws if the options are invalid. The first date may have passed. */
 export const datesOf = (subject: "a message" | "a timer", timing: unknown, todayMs: number): Dates => {
   if (!Predicate.isObject(timing) || Duration.isDuration(timing) || timing instanceof Date) {
     throw new TypeError(`${subject} is due at ${Formatter.format(timing)}; write ${example}`)
@@ -52,5 +52,5 @@ export const datesOf = (subject: "a message" | "a timer", timing: unknown, today
     ? waitMs !== undefined && todayMs + waitMs
     : after === undefined && dateMsOf(subject, at)
   if (firstMs === false) throw new TypeError(`${subject} needs one time; write ${example}`)
-  return { dateMs: Math.max(Math.ceil(firstMs), todayMs + 1), ...everyMs !== undefined && { everyMs } }
+  return { dateMs: Math.ceil(firstMs), ...everyMs !== undefined && { everyMs } }
 }

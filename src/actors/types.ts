@@ -6,6 +6,7 @@
 import type { DateTime, Duration, Effect, Option, Result, Schema, SchemaAST } from "effect"
 import type * as Rpc from "effect/rpc/Rpc"
 import type * as RpcGroup from "effect/rpc/RpcGroup"
+import type * as RpcMiddleware from "effect/rpc/RpcMiddleware"
 import type { ActorKey } from "../model/ActorKey.ts"
 import type * as Table from "../model/Table.ts"
 import type {
@@ -206,7 +207,11 @@ export interface Definition<
   >
   /** Without a handler here, the result of a job is dropped, and its last error is kept for an operator. */
   readonly onResult?: NoInfer<
-    OnResult<Used, Own<Key, State["Type"], Rpcs> & OwnTables<Tables>, Service.Using<Name | Used["name"]>>
+    OnResult<
+      Used,
+      Own<Key, State["Type"], Rpcs> & OwnTables<Tables>,
+      Service.Using<Name | Used["name"]> | RpcMiddleware.Provides<Rpc.Middleware<Rpcs>>
+    >
   >
   /** The states are the rows of "state.actors", and each table is "state.NAME". */
   readonly migrations?: Service.Definition<Rpcs, unknown, never>["migrations"]

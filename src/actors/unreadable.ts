@@ -3,16 +3,19 @@
  *
  * @module
  */
-import { Cause, Exit, type Schema } from "effect"
+import { Cause, Exit, Iterable, type Schema } from "effect"
 import { memoize } from "effect/Function"
 import type * as Rpc from "effect/rpc/Rpc"
 import { counted } from "../internal/counted.ts"
 import { messageOf } from "../internal/messageOf.ts"
 import { propsOf } from "../replicated/machine/annotations.ts"
 import * as Exact from "../replicated/machine/Exact.ts"
+import type { ProvidedByKey } from "../replicated/machine/Service.ts"
 import type { JsonCodec } from "../runtime/SchemaCodec.ts"
 import { resultProcedureOf } from "./admin.ts"
-import { type Entry, isJob, type Outbox } from "./Outbox.ts"
+import { type Channels, messagesIn } from "./Channels.ts"
+import { type Entry, isJob } from "./Outbox.ts"
+import * as StoredCallers from "./StoredCallers.ts"
 
 /** Why a codec refuses this JSON; `undefined` if it does not. */
 export const faultIn = (codec: JsonCodec<unknown>, json: string): string | undefined => {
@@ -50,11 +53,15 @@ const faultOf = ({ actors, jobs }: Receivers, entry: Entry): string | undefined 
   return rpc === undefined ? "this version has no such procedure" : faultIn(codecOf(rpc), payload)
 }
 
-/** One sentence for each procedure and job with such entries. It leaves out those that are known to be faulty. */
-export const describeAll = (receivers: Receivers, outbox: Outbox): Iterable<string> => {
+/** Only its handler gets the caller of an entry, so that of a job matters only if its result is awaited. */
+const faultOfCaller = (schemas: ProvidedByKey, { isAwaited, provided }: Entry): string | undefined =>
+  provided === undefined || isAwaited === false ? undefined : StoredCallers.faultIn(schemas, provided)
+
+/** One sentence for each procedure and job with such entries. It leaves out those that have failed or died already. */
+export const describeAll = (receivers: Receivers, schemas: ProvidedByKey, system: Channels): Iterable<string> => {
   const found = new Map<string, { readonly fault: string; readonly noun: string; readonly to: string; count: number }>()
-  for (const entry of outbox) {
-    const fault = entry.fault === undefined ? faultOf(receivers, entry) : undefined
+  for (const entry of Iterable.appendAll(system.outbox, messagesIn(system))) {
+    const fault = entry.fault === undefined ? faultOf(receivers, entry) ?? faultOfCaller(schemas, entry) : undefined
     if (fault === undefined) continue
     const noun = entry.kind === "scheduled" ? "message" : entry.kind
     const to = noun === "job" ? `of ${entry.procedure}` : `for ${entry.service}.${entry.procedure}`

@@ -118,6 +118,11 @@ export const knobs = {
   checkpointPartLength: 65_000,
   stretchesPerText: 2048,
 
+  // Actors
+
+  /** The common room for the messages and jobs of one type, and that of each tier, in UTF-16 units. See `actors/Room.ts`. */
+  outboxWeight: 2 ** 27,
+
   // Partitions
 
   /** A page of a split ends after so many rows were looked at, or at this length. */

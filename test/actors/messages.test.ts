@@ -104,9 +104,9 @@ inCluster("a message that a deploy has made unreadable is kept, and arrives afte
 })
 
 inCluster("a full lane refuses the next message, and no other", function* () {
-  const flood = (count: number) => defectOf(send("ann", ...Array.from({ length: count }, () => "bug")))
-  expect(yield* flood(maxLaneLength)).toBe("it did not die")
-  expect(yield* flood(1)).toContain("synod messages list")
+  const flood = (count: number) => send("ann", ...Array.from({ length: count }, () => "bug"))
+  yield* flood(maxLaneLength)
+  expect(yield* Effect.flip(flood(1))).toMatchObject({ _tag: "Unavailable", code: "NoRoom" })
   yield* send("bob", "1")
   expect(yield* textsOf("bob")).toEqual(["1"])
 }, { services: [room(), picky] })

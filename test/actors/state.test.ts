@@ -77,9 +77,9 @@ inCluster("a deleted actor is empty at once, loses its rows in slices, and leave
   const seen = yield* run(function* (room) {
     yield* room.timer("late", { after: "1 millis" }).Run(script(() => room.set({ topic: "back" })))
     yield* room.delete
-    return [yield* room.exists, yield* room.lines.count(), yield* defectOf(room.lines.set({ id: "new", by: "ann" }))]
+    return [yield* room.exists, yield* room.lines.count()]
   })
-  expect(seen).toEqual([false, 0, expect.stringContaining("after it had deleted")])
+  expect(seen).toEqual([false, 0])
   yield* Effect.sleep("1 second")
   expect((yield* Room.list()).rows).toEqual([attic])
   yield* fill(["new"])
@@ -175,21 +175,6 @@ it.each([
   ["add that job", implement({ onResult: { Mail: () => Effect.void } })],
 ])("a definition is refused: %s", (problem, define) => {
   expect(define).toThrow(problem)
-})
-
-inCluster("no row is added to an actor whose old rows are still being removed", function* () {
-  yield* fill(Array.from({ length: 100 }, (_, at) => `${at}`))
-  const steps = [script((room) => room.delete), script((room) => room.lines.set({ id: "new", by: "ann" }))]
-  expect(yield* defectOf(run(() => Effect.forEach(steps, Room.local(hall).Run), attic))).toContain(
-    "still being removed",
-  )
-})
-
-inCluster("a handler that deletes its actor cannot add a row, even if it had few", function* () {
-  yield* fill(["a"])
-  const reset = run((room) => Effect.andThen(room.delete, room.lines.set({ id: "b", by: "ann" })))
-  expect(yield* defectOf(reset)).toContain("send the actor a message")
-  expect(yield* ids()).toEqual(["a"])
 })
 
 const Careless = Actor.make("Careless", {

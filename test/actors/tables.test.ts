@@ -1,9 +1,12 @@
-/** Holds the table of an actor to a plain `Table`, beside actors whose keys are much like its own. */
+/** Holds the table of an actor to a plain `Table`, beside actors whose keys are much like its own, and among its deleted rows. */
 import process from "node:process"
 import { expect, it } from "@effect/vitest"
 import { Effect, Iterable, Option, Random, Result, Schema } from "effect"
 import { Table } from "@synod/synod"
-import { ownTable, share, type SharedTable } from "../../src/actors/tables.ts"
+import * as Deletions from "../../src/actors/deletion/Deletions.ts"
+import { NewRows } from "../../src/actors/deletion/NewRows.ts"
+import { type Access, type Change, ownTable, share, type SharedTable } from "../../src/actors/tables.ts"
+import { open } from "../../src/model/table/opening.ts"
 import { type ActorKey, ActorKeys } from "../../src/model/ActorKey.ts"
 import { Dice } from "../../src/testing/faults/Dice.ts"
 
@@ -63,14 +66,29 @@ const compare = Effect.fnUntraced(function* (kind: string, primary: (row: Row) =
   const [keys, Own] = [new ActorKeys("Test", schema), Table.schema(Row, { key: primary, indexes, unique })]
   const shared = share(keys, Own, "the table")
   let stored: SharedTable = Schema.decodeUnknownSync(shared.table)([])
-  const all = actors.map((actor) => ({
-    plain: Schema.decodeUnknownSync(Own)([]) as Plain,
-    own: ownTable(shared, { actor, parts: keys.partsOf(actor), read: () => stored, write: (f) => stored = f(stored) }),
-  }))
+  let marks = Table.empty(Deletions.Deletions)
+  const generations = new Map<ActorKey, number>()
+  const accessOf = (actor: ActorKey): Access => {
+    const deletion = () => ({ actor: keys.textOf(actor), dueMs: 0, generation: generations.get(actor) ?? 0 })
+    const newRows = () => generations.has(actor) ? new NewRows("rows", stored, deletion(), marks) : undefined
+    const check = ({ apply, key }: Change) => newRows()?.changed(key(), apply) ?? apply(stored)
+    const write = (change: Change) => {
+      if (stored === (stored = check(change))) return
+      const mark = Deletions.markOf(deletion(), "rows", change.key())
+      marks = Deletions.withMark(marks, mark, Table.has(stored, change.key()))
+    }
+    return { actor, parts: keys.partsOf(actor), read: () => newRows() ?? open(stored), check, write }
+  }
+  const empty = Schema.decodeUnknownSync(Own)([]) as Plain
+  const all = actors.map((actor) => ({ actor, plain: empty, own: ownTable(shared, accessOf(actor)) }))
   let rowsSeen = 0
-  for (let step = 0; step < 120; step++) {
+  for (let step = 0; step < 180; step++) {
     const [one, row] = [all[dice.below(all.length)]!, drawRow(dice)]
     const { own } = one
+    if (step >= 100 && step % 20 === 0) {
+      generations.set(one.actor, step)
+      one.plain = empty
+    }
     const inserted = Table.insert(one.plain, row)
     const refusal = Result.getFailure(yield* Effect.result(own.insert(row)))
     expect(Option.map(refusal, ({ index, key }) => [index, key]))

@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs"
 import { expect, it } from "vitest"
 import * as jobs from "../../src/actors/jobs/limits.ts"
-import { maxErrorLength } from "../../src/actors/limits.ts"
+import { maxErrorLength, maxLaneLength, maxRunWeight } from "../../src/actors/limits.ts"
 import { maxLogBytes, minLogBytes } from "../../src/cli/backup/Archive.ts"
 import * as files from "../../src/cli/files/limits.ts"
 import { knobs } from "../../src/internal/knobs.ts"
@@ -115,6 +115,9 @@ const inCode = {
   "its last error": [maxErrorLength],
   "the lease of an attempt": [jobs.leaseMs],
   "lost attempts": [jobs.maxLosses, jobs.maxSharedLosses],
+  "waiting messages between two actors, or jobs with one `orderBy`": [maxLaneLength],
+  "the common room of a type of actor": [knobs.outboxWeight],
+  "all that one run of a handler sends": [maxRunWeight],
   "lease of a process": [groups.minLeaseMs, groups.maxLeaseMs],
   "name of a group or member": [groups.maxNameLength],
 }

@@ -20,6 +20,7 @@ import { Queues } from "../../services/stores/queue/service.ts"
 import { backOff, reasonOf } from "../faults.ts"
 import { type Now, nowOf } from "../Now.ts"
 import * as Outbox from "../Outbox.ts"
+import { isReplayed } from "../replayed.ts"
 import { type State, type System, type Type, withSystem } from "../Type.ts"
 import { faultOfJob } from "../unreadable.ts"
 import { shortened } from "./failures.ts"
@@ -56,8 +57,8 @@ export const offerTo = (name: string): Offer => (job) => {
   return Effect.asVoid(inQueues(Queues.local.Add({ ...added, replacesEnded: true })))
 }
 
-/** Whether jobs must still go through the queue. A call can be refused only where no replica runs it again. */
-export const mustOffer = ({ keepsJobs }: System, { refuse }: Call): boolean => refuse === undefined && !keepsJobs
+/** Whether jobs must still go through the queue. */
+export const mustOffer = ({ keepsJobs }: System, call: Call): boolean => isReplayed(call) && !keepsJobs
 
 /** Handles a due job in the old way. It is offered again and again until it ends. */
 export function* offer(type: Type, outbox: Outbox, job: Outbox.Job, now: Now): Program<Outbox> {

@@ -179,7 +179,10 @@ export function* end(type: Type, before: Outbox, job: Job, ending: Ending | null
   return Outbox.park(outbox, isBegun(job) ? moved(job, { _tag: "Failed" }, now) : job, ending.error, now.nowMs)
 }
 
-const resultOf = ({ actor, hops, payload, procedure, provided, service }: Job, { result }: Ending): Outbox.Draft => ({
+const resultOf = (
+  { actor, hops, origin, payload, procedure, provided, service, tier }: Job,
+  { result }: Ending,
+): Outbox.Draft => ({
   actor,
   service,
   payload: `{"key":${actor},"payload":{"payload":${payload},"result":${result}}}`,
@@ -189,6 +192,8 @@ const resultOf = ({ actor, hops, payload, procedure, provided, service }: Job, {
   kind: "message",
   lane: Outbox.laneTo(service, actor),
   ...provided !== undefined && { provided },
+  ...origin !== undefined && { origin },
+  ...tier !== undefined && { tier },
 })
 
 /** The job that tells its worker to stop, and then ends like this; `undefined` if no attempt is under way. */

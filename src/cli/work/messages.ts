@@ -89,7 +89,7 @@ const entriesOf = (types: ReadonlyArray<Keeper>, onlyFaulty: boolean): Stream.St
 const idOf = ({ entry, type }: Found): string =>
   createHash("sha256").update(JSON.stringify([type, keyOf(entry)])).digest("hex").slice(0, 12)
 
-/** A failed entry no longer says whether it was a timer. That is tried again as a message. */
+/** A timer that has failed is tried again as a message. */
 const kinds: Record<Variant["_tag"], string> = {
   Message: "message",
   Scheduled: "message",
@@ -113,7 +113,7 @@ const describe = (found: Found) => {
     sender: { type, key: JSON.parse(actor) },
     receiver: isJob ? null : { type: service, key: json.key },
     procedure,
-    timer: kind === "timer" ? lane : null,
+    timer: kind === "timer" || entry.wasTimer ? lane : null,
     due: dateMs === null ? null : new Date(dateMs).toJSON(),
     attempts: progress?.attempts ?? fault?.attempts ?? 0,
     error: fault?.error ?? progress?.error ?? null,

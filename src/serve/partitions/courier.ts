@@ -3,26 +3,54 @@
  *
  * @module
  */
-import { Effect, Stream } from "effect"
+import { Clock, Effect, Stream } from "effect"
 import { knobs } from "../../internal/knobs.ts"
 import { ownerOf, type Partition, type Range } from "../../model/Partition.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
-import type { Channel, contractOf } from "../../services/partitions/letters.ts"
+import type { Channel, contractOf, Counter } from "../../services/partitions/letters.ts"
 import { clientAt, type Duty } from "./duty.ts"
+
+/** How long a partition may refuse letters before a warning, and how often that is repeated. */
+const refusalMs = 10_000
+const reminderMs = 60_000
+
+/** Makes a function that hears after each round whether letters were refused. */
+const warnerOf = (type: string, to: Partition): (wereRefused: boolean) => Effect.Effect<void> => {
+  let warnAtMs: number | undefined
+  return Effect.fnUntraced(function* (wereRefused) {
+    const nowMs = yield* Clock.currentTimeMillis
+    warnAtMs = wereRefused ? warnAtMs ?? nowMs + refusalMs : undefined
+    if (warnAtMs === undefined || nowMs < warnAtMs) return
+    warnAtMs = nowMs + reminderMs
+    yield* Effect.logWarning(
+      `partition ${to.number} has no room for some messages from the actors "${type}", so they wait here; ` +
+        '"synod messages list" shows what is stuck there',
+    )
+  })
+}
+
+const isRefused = (letter: Counter, received: ReadonlyArray<Counter>): boolean =>
+  received.some(({ number, source, target }) =>
+    source === letter.source && target === letter.target && number < letter.number
+  )
 
 /** Runs until a call fails. It goes round the channels, so one whose receiver has no room holds up no others. */
 export const carry = Effect.fnUntraced(
-  function* (duty: Duty, { client, live }: ReturnType<typeof contractOf>, to: Partition, range: Range) {
+  function* (duty: Duty, { client, live, name }: ReturnType<typeof contractOf>, to: Partition, range: Range) {
+    const warn = warnerOf(name, to)
     const [here, there] = [yield* client, yield* clientAt(duty, to, client)]
     const { directory, from } = duty.local.ownership.state
     const sender = { from, id: ownerOf(directory, from).id }
     const round = Effect.gen(function* () {
       let dropped = 0
+      let wereRefused = false
       for (let after: Channel | null = null;;) {
         const letters: Effect.Success<ReturnType<typeof read>> = yield* read(after)
         const last = letters.at(-1)
-        if (last === undefined) return dropped
-        dropped += yield* here["~letters.Drop"]({ received: yield* there["~letters.Accept"]({ sender, letters }) })
+        if (last === undefined) return { dropped, wereRefused }
+        const received = yield* there["~letters.Accept"]({ sender, letters })
+        wereRefused ||= letters.some((letter) => isRefused(letter, received))
+        dropped += yield* here["~letters.Drop"]({ received })
         after = { source: last.source, target: last.target }
       }
     })
@@ -30,7 +58,9 @@ export const carry = Effect.fnUntraced(
     const first = live["~letters.Waiting"]({ range, after: null, limit: 1 })
     while (true) {
       yield* Stream.runHead(Stream.filter(first, ({ length }) => length > 0))
-      if ((yield* round) === 0) yield* Effect.sleep("250 millis")
+      const { dropped, wereRefused } = yield* round
+      yield* warn(wereRefused)
+      if (dropped === 0) yield* Effect.sleep("250 millis")
     }
   },
   (effect, { partitions }) => Effect.provideService(effect, ReplicatedClient, partitions.home),

@@ -14,6 +14,8 @@ import type { Knobs } from "../simulation/Knobs.ts"
 
 const usual = { ...knobs }
 const names = Struct.keys(knobs)
+/** A small outbox refuses calls, so only a day that expects that may have one. */
+const drawable = names.filter((name) => name !== "outboxWeight")
 const isLength = (name: keyof Knobs): boolean => /length/i.test(name)
 
 /** Each part takes a message or a slot. With shorter ones, no cluster could keep up with its clients. */
@@ -36,7 +38,7 @@ export const drawKnobs = (dice: Dice, favoured: ReadonlyArray<string> = []): Kno
   const draw = (name: keyof Knobs) =>
     isLength(name) ? dice.spread(floors[name] ?? 4, maxLength) : dice.oneOf(1, 1, 2, 3, 7)
   const isLowered = (name: string) => dice.isDrawn(favoured.includes(name) ? 4 / 5 : share)
-  return Object.fromEntries(names.filter(isLowered).map((name) => [name, draw(name)]))
+  return Object.fromEntries(drawable.filter(isLowered).map((name) => [name, draw(name)]))
 }
 
 /** Whether the running day has lowered any. */

@@ -5,9 +5,9 @@ export const slip: Slip = {
   mistake: "The delete of an actor ends after its first step, although rows are left.",
   hint: { service: "actors", program: "test/actors/days.ts" },
   edits: [{
-    file: "src/actors/Type.ts",
-    from: "deletions: room === 0",
-    to: "deletions: room < 0",
+    file: "src/actors/deletion/purge.ts",
+    from: "if (step.left > 0) return",
+    to: "if (step.left >= 0) return",
   }],
   witness,
 }

@@ -25,8 +25,8 @@ export const slip: Slip = {
   hint: { service: "actors", program: "test/actors/days.ts" },
   edits: [{
     file: "src/actors/delivery.ts",
-    from: "change(next, (outbox) => Outbox.park(outbox,",
-    to: "change(handled, (outbox) => Outbox.park(isTimer ? outbox : Table.remove(outbox, Outbox.keyOf(entry)),",
+    from: "Outbox.park(next.system.outbox,",
+    to: "Outbox.park(Table.remove(handled.system.outbox, Outbox.keyOf(entry)),",
   }],
   witness: Effect.gen(function* () {
     const till = yield* Till.client

@@ -8,9 +8,9 @@ export const slip: Slip = {
   mistake: "The delete of an actor removes all its entries from the outbox, not only its timers.",
   hint: { service: "actors", program: "test/actors/days.ts" },
   edits: [{
-    file: "src/actors/Type.ts",
-    from: 'prefix: [actor, "timer"]',
-    to: "prefix: [actor]",
+    file: "src/actors/deletion/purge.ts",
+    from: '[actor, "timer"]',
+    to: "[actor]",
   }],
   witness: onAccounts(function* () {
     const account = yield* Account.client

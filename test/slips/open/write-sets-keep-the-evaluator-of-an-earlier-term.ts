@@ -8,7 +8,7 @@ export const slip: Slip = {
   hint: { service: "key-value" },
   edits: [{
     file: "src/replicated/replica/writeSets/Leader.ts",
-    from: "this.evaluator = this.limits.hold = undefined",
+    from: "this.dropEvaluator()\n    this.limits.hold = undefined",
     to: "this.limits.hold = undefined",
   }],
   witness: Effect.gen(function* () {

@@ -26,11 +26,11 @@ it.effect("worlds that take turns see only their own knobs, and their host sees 
     expect(yield* Effect.all([world(1), world(2), looks], { concurrency: 3 })).toEqual([[1], [2], [usual.rowsPerStep]])
   }))
 
-it("every knob is lowered on some days, none is ever raised, and some days keep them all", () => {
+it("every knob but the room of actors is lowered on some days, none is ever raised, and some days keep them all", () => {
   const dice = newDice()
   const days = Array.from({ length: 100 }, () => drawKnobs(dice))
   expect(days).toContainEqual({})
-  for (const name of Struct.keys(usual)) {
+  for (const name of Struct.keys(Struct.omit(usual, ["outboxWeight"]))) {
     const values = days.flatMap((day) => day[name] ?? [])
     expect([name, Math.min(...values) < usual[name], Math.max(...values) <= usual[name]]).toEqual([name, true, true])
   }

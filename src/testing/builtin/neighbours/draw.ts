@@ -12,7 +12,7 @@ import { type RunMs, timeLimitsMs } from "./program.ts"
 const roomLength = 2 ** 20
 
 /** The internal sizes of these days. Tiny parts and batches would delay healthy work through no fault of the scheduler. */
-export const knobs: Knobs = {}
+export const knobs: Knobs = { outboxWeight: roomLength / 2 }
 
 /** All runs of a burst together take at most so long. */
 const maxBurstMs = 20_000

@@ -1,0 +1,151 @@
+/**
+ * Decides whether an outbox has room for what one run sends.
+ *
+ * The first part of the room is common: anybody may fill it, and nothing is counted. Beyond that, each entry belongs to a *tier*,
+ * which has as much room again. What calls send is one tier, what the handlers of that send is the next, and so on. So a full
+ * tier can always drain into the next. Messages for a later day have tiers of their own.
+ *
+ * Within a tier, an entry is charged to three accounts, and each account may hold only a share of what is still free. So no actor
+ * can take all of it.
+ *
+ * @module
+ */
+import { Result } from "effect"
+import { knobs } from "../internal/knobs.ts"
+import * as Table from "../model/Table.ts"
+import * as limits from "./limits.ts"
+import * as Outbox from "./Outbox.ts"
+
+interface Share {
+  readonly account: Outbox.Account
+  /** What one such account may hold, as a multiple of the free room. */
+  readonly share: number
+  readonly words: string
+}
+
+/** The origin meets its limit first. So an actor that floods a receiver leaves room for the other senders. */
+const shares: ReadonlyArray<Share> = [
+  { account: "origin", share: 1 / 8, words: "that began at" },
+  { account: "sender", share: 1, words: "from" },
+  { account: "receiver", share: 1, words: "for" },
+]
+
+/** All deeper work shares the last tier, so a storm of messages ends there. */
+const tierOf = (hops: number, isLater: boolean): string =>
+  isLater ? `later ${Math.min(hops, 1)}` : `today ${Math.min(hops, 4)}`
+
+/** What one tier of an outbox held when a run first looked, to within a factor of 1.5. It takes no lock, and waits for no index. */
+class Tier {
+  /** A run may add half of what was free. So it may exceed the share of its accounts, but only once. */
+  private leftForRun: number
+  private readonly free: number
+  /** The sizes that its entries have. */
+  private readonly sizes: Array<number> = []
+  private readonly weights = new Map<string, number>()
+  private readonly outbox: Outbox.Outbox
+  private readonly name: string
+
+  constructor(outbox: Outbox.Outbox, name: string) {
+    this.outbox = Table.unlocked(outbox)
+    this.name = name
+    this.free = knobs.outboxWeight
+    let left = this.count("origin", [name])
+    for (let size = Outbox.sizeOf(limits.entryWeight); left > 0; size++) {
+      const count = this.count("origin", [name, size])
+      if (count > 0) this.sizes.push(size)
+      left -= count
+      this.free -= count * 2 ** size
+    }
+    this.leftForRun = this.free / 2
+  }
+
+  /** Takes room for an entry, or says whose work is in the way. */
+  take(draft: Outbox.Charged): string | undefined {
+    if ((this.leftForRun -= Outbox.weightOf(draft)) < 0) return "of its type"
+    for (const { account, share, words } of shares) {
+      const name = Outbox.accounts[account](draft)
+      if (this.heldBy(account, name) > share * this.free) return `${words} ${name}`
+    }
+    return undefined
+  }
+
+  private heldBy(account: Outbox.Account, name: string): number {
+    const id = `${account} ${name}`
+    const weight = this.weights.get(id) ??
+      this.sizes.reduce((sum, size) => sum + this.count(account, [this.name, size, name]) * 2 ** size, 0)
+    this.weights.set(id, weight)
+    return weight
+  }
+
+  private count(index: Outbox.Account, prefix: Table.Prefix<readonly [string, number, string]>): number {
+    return Outbox.isBuilt(this.outbox, index) ? Table.count(this.outbox, { index, prefix }) : 0
+  }
+}
+
+/** Where an entry is headed. */
+export interface Place {
+  /** The type of actor that has the outbox. */
+  readonly type: string
+  readonly outbox: Outbox.Outbox
+  /** Whether it is due on a later day. */
+  readonly isLater: boolean
+}
+
+/** The entry whose handler runs, and the type of actor whose outbox it leaves. */
+export interface Handled {
+  readonly type: string
+  readonly entry: Outbox.Entry
+}
+
+/** The room of one run, with its direct calls. */
+export class Room {
+  /** How many messages have led to this run. A call has none. */
+  readonly hops: number
+  private readonly handled: Handled | undefined
+  /** The weight of all that it has sent. */
+  private sent = 0
+  private tiers: Map<string, Tier> | undefined
+
+  constructor(hops = 0, handled?: Handled) {
+    this.hops = hops
+    this.handled = handled
+  }
+
+  /** The entry as it is to be stored, or why this run cannot send it. */
+  admit(draft: Outbox.Draft, place: Place): Result.Result<Outbox.Draft, string> {
+    const { handled } = this
+    if (this.mindsLanes && Outbox.isLaneFull(place.outbox, draft)) {
+      return Result.fail(`${limits.maxLaneLength} of its ${draft.kind}s wait already for ${draft.lane}`)
+    }
+    if ((this.sent += Outbox.weightOf(draft)) > limits.maxRunWeight) {
+      return Result.fail(
+        `one run may send at most ${limits.maxRunWeight / 2 ** 20} Mi characters, so send less at a time`,
+      )
+    }
+    if (handled === undefined) return this.charge(draft, place)
+    const { entry, entry: { tier }, type } = handled
+    const next = { ...draft, origin: Outbox.originOf(type, entry) }
+    const takesItsPlace = type === place.type && !place.isLater && this.sent <= Outbox.weightOf(entry)
+    return takesItsPlace ? Result.succeed(tier === undefined ? next : { ...next, tier }) : this.charge(next, place)
+  }
+
+  /** Finds room for an entry, whatever its lane holds. */
+  charge(draft: Outbox.Draft, { isLater, outbox, type }: Place): Result.Result<Outbox.Draft, string> {
+    if (Table.weight(Table.unlocked(outbox)) + Outbox.weightOf(draft) <= knobs.outboxWeight) {
+      return Result.succeed(draft)
+    }
+    const charged = { ...draft, origin: Outbox.originOf(type, draft), tier: tierOf(this.hops, isLater) }
+    const id = `${type} ${charged.tier}`
+    const tiers = this.tiers ??= new Map<string, Tier>()
+    const tier = tiers.get(id) ?? new Tier(outbox, charged.tier)
+    tiers.set(id, tier)
+    const whose = tier.take(charged)
+    if (whose === undefined) return Result.succeed(charged)
+    return Result.fail(`too many ${isLater ? "scheduled messages" : "messages and jobs"} ${whose} wait`)
+  }
+
+  /** A full lane refuses calls, and ends a storm. It never stops a handler that only passes its own message on. */
+  private get mindsLanes(): boolean {
+    return this.hops === 0 || (this.hops >= limits.stormHops && this.sent > 0)
+  }
+}

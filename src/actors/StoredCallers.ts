@@ -1,0 +1,112 @@
+/**
+ * The caller that a message, a timer or a job keeps: what middleware had provided to its sender.
+ *
+ * An entry may wait for years, and its caller's Schema may gain a field meanwhile. Its handler still runs then, with the fields
+ * that the stored caller has. It dies only if it reads another.
+ *
+ * @module
+ */
+import { Cause, Context, Exit, Predicate, Result, Schema } from "effect"
+import { memoize } from "effect/Function"
+import { messageOf } from "../internal/messageOf.ts"
+import type { Values } from "../replicated/machine/Provided.ts"
+import type { ProvidedByKey } from "../replicated/machine/Service.ts"
+import * as SchemaCodec from "../runtime/SchemaCodec.ts"
+
+type AnySchema = Schema.Codec<unknown, unknown>
+type Struct = AnySchema & { readonly fields: Readonly<Record<string, AnySchema>> }
+
+const codecOf = memoize((schema: AnySchema) => SchemaCodec.make(schema))
+
+const isStruct = (schema: AnySchema): schema is Struct => Predicate.hasProperty(schema, "fields")
+
+/** A struct for each field. Only a struct knows that a key is optional, or has a default. */
+const fieldsOf = memoize(({ fields }: Struct) =>
+  Object.entries(fields).map(([name, schema]) => ({ name, schema, codec: codecOf(Schema.Struct({ [name]: schema })) }))
+)
+
+/** The stored form of each incomplete value, so that its handler can pass it on. */
+const originals = new WeakMap<object, Schema.Json>()
+
+const cure = "make a new field optional, or give it a default with Schema.withDecodingDefaultKey"
+
+const unreadable = (path: string) => (): never => {
+  throw new Error(`it has read ${path}, which the caller that was stored with it lacks or has in another form; ${cure}`)
+}
+
+/** A struct whose unreadable fields throw; `undefined` if the fault is not that of a field. */
+const incomplete = (schema: AnySchema, json: unknown, path: string): object | undefined => {
+  if (!isStruct(schema)) return undefined
+  const stored = Predicate.isObject(json) ? json : {}
+  const fields = fieldsOf(schema).map((field) => ({ ...field, decoded: field.codec.decode(stored) }))
+  if (fields.every(({ decoded }) => Exit.isSuccess(decoded))) return undefined
+  const value: object = Object.create(Reflect.get(schema, "prototype") ?? Object.prototype)
+  for (const { decoded, name, schema } of fields) {
+    if (Exit.isSuccess(decoded)) {
+      Object.assign(value, decoded.value)
+      continue
+    }
+    const place = `${path}.${name}`
+    const inner = Predicate.isObject(stored[name]) ? incomplete(schema, stored[name], place) : undefined
+    Object.defineProperty(value, name, { enumerable: true, get: inner === undefined ? unreadable(place) : () => inner })
+  }
+  return value
+}
+
+const mismatch = (key: string, cause: Cause.Cause<unknown>): string =>
+  `its stored caller does not match the Schema of "${key}" in "provided": ${messageOf(Cause.squash(cause))}; ${cure}`
+
+const parse = (text: string): ReadonlyArray<readonly [string, Schema.Json]> => {
+  const values: Values = JSON.parse(text)
+  return Object.entries(values)
+}
+
+/** The JSON of the provided services in a context; `undefined` if it has none. Throws if one does not match its Schema. */
+export const encode = (schemas: ProvidedByKey, context: Context.Context<never>): string | undefined => {
+  const values: Array<readonly [string, Schema.Json]> = []
+  for (const [key, schema] of schemas) {
+    const value = Context.getOrUndefined(context, Context.Service<unknown>(key))
+    if (value === undefined) continue
+    const original = Predicate.isObject(value) ? originals.get(value) : undefined
+    const json = original === undefined ? Result.try(() => codecOf(schema).encode(value)) : Result.succeed(original)
+    if (Result.isFailure(json)) {
+      throw new Error(`the provided service "${key}" does not match its Schema: ${messageOf(json.failure)}`)
+    }
+    values.push([key, json.success])
+  }
+  return values.length === 0 ? undefined : JSON.stringify(Object.fromEntries(values))
+}
+
+/** The services for a handler, or an error message. It leaves out those that no Schema names any more. */
+export const decode = (schemas: ProvidedByKey, text: string): Context.Context<never> | string => {
+  const services = new Map<string, unknown>()
+  for (const [key, json] of parse(text)) {
+    const schema = schemas.get(key)
+    if (schema === undefined) continue
+    const decoded = codecOf(schema).decode(json)
+    if (Exit.isSuccess(decoded)) {
+      services.set(key, decoded.value)
+      continue
+    }
+    const value = incomplete(schema, json, key)
+    if (value === undefined) return mismatch(key, decoded.cause)
+    originals.set(value, json)
+    services.set(key, value)
+  }
+  return Context.makeUnsafe(services)
+}
+
+/** Why this version cannot read all of a stored caller; `undefined` if it can. */
+export const faultIn = (schemas: ProvidedByKey, text: string): string | undefined => {
+  const stored = new Map(parse(text))
+  const added = schemas.keys().find((key) => !stored.has(key))
+  for (const [key, json] of stored) {
+    const schema = schemas.get(key)
+    if (schema === undefined && added !== undefined) {
+      return `its stored caller has "${key}", and this version provides "${added}" instead; keep "${key}" in "provided"`
+    }
+    const decoded = schema && codecOf(schema).decode(json)
+    if (decoded !== undefined && Exit.isFailure(decoded)) return mismatch(key, decoded.cause)
+  }
+  return undefined
+}

@@ -1,0 +1,51 @@
+/**
+ * The due rows of a type of actor, and what the scheduler must know of them: whose work each is, and how long it may take.
+ *
+ * @module
+ */
+import { violated } from "../internal/invariant.ts"
+import type * as Table from "../model/Table.ts"
+import { nameOfActor } from "../replicated/machine/Runnable.ts"
+import type { DueCall, DueHandler } from "../replicated/machine/Service.ts"
+import { inTurns } from "../replicated/ReplicatedService.ts"
+import type { Deletion } from "./deletion/Deletions.ts"
+import { purge } from "./deletion/purge.ts"
+import { deliver } from "./delivery.ts"
+import * as Faults from "./faults.ts"
+import { nowOf } from "./Now.ts"
+import * as Outbox from "./Outbox.ts"
+import { type State, type Type, withSystem } from "./Type.ts"
+
+/** Scheduled messages and jobs run no handler when they are due, so they need not wait for their actor's slow runs. */
+const ownersOf = (type: string, key: Table.Key): readonly [owner: string, sender?: string] => {
+  const [actor, kind, lane] = typeof key === "object" ? key : violated("the key of an entry has only one part")
+  const sender = nameOfActor(type, String(actor))
+  if (kind === "message") return [Outbox.receiverOf(String(lane)), sender]
+  return [kind === "timer" ? sender : `${kind} ${sender}`]
+}
+
+const callOf = ({ fault, kind, procedure, service }: Outbox.Entry): DueCall | undefined =>
+  kind === "message" || kind === "timer" ? { service, procedure, allowance: fault?.allowance } : undefined
+
+interface Handlers {
+  readonly outbox: DueHandler<State, Outbox.Entry, never>
+  readonly deletions: DueHandler<State, Deletion, never>
+}
+
+/** The handlers for the tables in `system`. */
+export const onDueOf = (type: Type): Handlers => ({
+  outbox: inTurns<State, Outbox.Entry>(function* (state, entry, call) {
+    return [yield* deliver(type, state, entry, call)]
+  }, {
+    ownersOf: (key) => ownersOf(type.contract.name, key),
+    callOf,
+    *onStop(state, entry, stop, call) {
+      return [
+        withSystem(state, { outbox: yield* Faults.stopped(state.system.outbox, entry, stop, yield* nowOf(call)) }),
+      ]
+    },
+  }),
+  deletions: inTurns<State, Deletion>(function* (state, deletion, call) {
+    return [purge(type, state, deletion, (yield* nowOf(call)).nowMs, call)]
+  }, { ownersOf: (actor) => [`deletion ${actor}`] }),
+})

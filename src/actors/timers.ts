@@ -1,0 +1,38 @@
+/**
+ * What becomes of a timer that is due.
+ *
+ * @module
+ */
+import { Result } from "effect"
+import * as Table from "../model/Table.ts"
+import type { Now } from "./Now.ts"
+import * as Outbox from "./Outbox.ts"
+import { lackOfRoom } from "./replayed.ts"
+import { Room } from "./Room.ts"
+
+type Outbox = Outbox.Outbox
+
+/** A timer is gone, or set for its next regular date, before its handler runs. So that can set or cancel it. */
+export const fired = (outbox: Outbox, due: Outbox.Timer, { dateMs }: Now): Outbox => {
+  const { fault: _, gridMs = due.dateMs, ...timer } = due
+  if (timer.everyMs === undefined) return Table.remove(outbox, Outbox.keyOf(timer))
+  const missed = Math.max(0, Math.floor((dateMs - gridMs) / timer.everyMs))
+  return Table.set(outbox, { ...timer, hops: 0, dateMs: gridMs + (missed + 1) * timer.everyMs })
+}
+
+const isRepeatOf = ({ everyMs, payload, procedure }: Outbox.Timer, earlier: Outbox.Entry): boolean =>
+  everyMs !== undefined && earlier.wasTimer === true && earlier.procedure === procedure && earlier.payload === payload
+
+/** Keeps a timer's failure for an operator; `undefined` if there is no room. One entry counts all failures of a repeating one. */
+export const park = (outbox: Outbox, timer: Outbox.Timer, error: string, now: Now): Outbox | undefined => {
+  if (now.isReplayed) {
+    const lack = lackOfRoom(outbox, { ...timer, kind: "failed", hops: 1 })
+    return lack === undefined ? Outbox.park(outbox, timer, error, now.nowMs) : undefined
+  }
+  const failed = { ...Outbox.failed(timer, error), wasTimer: true } as const
+  const earlier = Outbox.lastOf(outbox, failed)
+  if (earlier !== undefined && isRepeatOf(timer, earlier)) return Table.set(outbox, Outbox.withFault(earlier, error))
+  // Nobody knows when an operator will come, so it must leave room for today's work.
+  const kept = new Room(1).charge(failed, { type: timer.service, outbox, isLater: true })
+  return Result.isSuccess(kept) ? Outbox.append(outbox, kept.success, now.nowMs) : undefined
+}

@@ -1,0 +1,133 @@
+/** What middleware has provided goes along with messages, timers and the results of jobs. */
+import { expect, it } from "@effect/vitest"
+import { Context, Effect, Layer, Schema } from "effect"
+import { Rpc, RpcGroup, RpcMiddleware } from "effect/rpc"
+import { Actor, Job, ReadOnly } from "@synod/synod"
+import { TestCluster } from "@synod/synod/testing"
+import * as Admin from "../../src/actors/admin.ts"
+import * as Channels from "../../src/actors/Channels.ts"
+import * as Outbox from "../../src/actors/Outbox.ts"
+import * as StoredCallers from "../../src/actors/StoredCallers.ts"
+import type { State } from "../../src/actors/Type.ts"
+import { compile } from "../../src/replicated/machine/Procedure.ts"
+import { defectOf, inCluster } from "./fixture.ts"
+
+type User = { readonly name: string; readonly role?: string }
+class Caller extends Context.Service<Caller, User>()("Caller") {}
+class Auth extends RpcMiddleware.Service<Auth, { provides: Caller }>()("Auth") {}
+const Tenant = Context.Reference<string>("Tenant", { defaultValue: () => "public" })
+
+const Named = Schema.Struct({ name: Schema.String })
+const WithRole = Schema.Struct({ ...Named.fields, role: Schema.String })
+const WithDefault = Schema.Struct({
+  ...Named.fields,
+  role: Schema.String.pipe(Schema.withDecodingDefaultKey(Effect.succeed("guest"))),
+})
+
+const Chore = Job.make("Chore", { payload: Schema.Null, run: () => Effect.void })
+const field = { payload: Schema.Literals(["name", "role"]) }
+const Log = Actor.make("Log", {
+  rpcs: RpcGroup.make(Rpc.make("Start"), Rpc.make("Plan"), Rpc.make("Relay"), Rpc.make("Sign", field))
+    .middleware(Auth).add(
+      Rpc.make("Note", { payload: Schema.String }),
+      Rpc.make("Notes", { success: Schema.Array(Schema.String) }).annotate(ReadOnly, true),
+    ),
+})
+
+const note = (self: Actor.Self<typeof Log, ReadonlyArray<string>>, text: string | undefined) =>
+  Effect.flatMap(Tenant, (tenant) => Effect.asVoid(self.update((notes) => [...notes, `${text} at ${tenant}`].sort())))
+
+const log = (schema: Schema.Codec<User, unknown>) =>
+  Actor.implement(Log, {
+    state: Schema.Array(Schema.String),
+    initial: [],
+    uses: [Chore],
+    provided: { Caller: schema, Tenant: Schema.String },
+    handlers: {
+      *Start(_, self) {
+        yield* Log.send().Note("message")
+        yield* self.timer("soon", { after: 10 }).Note("timer")
+        yield* Chore.enqueue(null)
+      },
+      *Plan(_, self) {
+        yield* self.timer("name", { after: "10 seconds" }).Relay()
+        yield* self.timer("role", { after: "10 seconds" }).Sign("role")
+      },
+      Relay: () => Log.send().Sign("name"),
+      Sign: (field, self) => Effect.flatMap(Caller, (caller) => note(self, caller[field])),
+      Note: (text, self) => note(self, text),
+      Notes: (_, self) => self.state,
+    },
+    onResult: { Chore: (_, self) => Effect.flatMap(Caller, ({ name }) => note(self, `result for ${name}`)) },
+  }).provide(Layer.succeed(
+    Auth,
+    (call) => call.pipe(Effect.provideService(Caller, { name: "ann" }), Effect.provideService(Tenant, "acme")),
+  ))
+
+const Bot = Actor.make("Bot", { rpcs: RpcGroup.make(Rpc.make("Greet", { payload: Schema.Json })) })
+const bot = Actor.implement(Bot, {
+  uses: [Log],
+  handlers: { Greet: (user) => Effect.provideService(Log.send().Sign("name"), Caller, user as User) },
+})
+
+const notes = Effect.delay(Effect.flatMap(Log.client, (at) => at().Notes()), "2 seconds")
+const services = [log(Named), bot]
+
+inCluster("a message, a timer and a result get the caller, even without middleware of their own", function* () {
+  yield* (yield* Log.client)().Start()
+  expect(yield* notes).toEqual(["message at acme", "result for ann at acme", "timer at acme"])
+}, { services })
+
+inCluster("a sender without Schemas can provide a caller, and learns at once if that is invalid", function* () {
+  const { Greet } = (yield* Bot.client)()
+  yield* Greet({ name: "bot" })
+  expect(yield* defectOf(Greet({ name: 7 }))).toContain('"Caller" does not match its Schema')
+  expect(yield* notes).toEqual(["bot at public"])
+}, { services })
+
+inCluster("a new field of the caller holds up only a timer that reads it, until it has a default", function* () {
+  const { deploy } = yield* TestCluster
+  yield* (yield* Log.client)().Plan()
+  yield* Effect.andThen(deploy([log(WithRole), bot]), Effect.sleep("10 seconds"))
+  expect(yield* notes).toEqual(["ann at acme"])
+  const { rows } = yield* (yield* Admin.contractOf("Log").client)._messages({ limit: 9, onlyFaulty: true })
+  expect(rows.map(({ fault }) => fault?.error)).toEqual([expect.stringMatching(/read Caller.role.*give it a default/)])
+  yield* Effect.andThen(deploy([log(WithDefault), bot]), Effect.sleep("10 seconds"))
+  expect(yield* notes).toEqual(["ann at acme", "guest at acme"])
+}, { services })
+
+it("a class with a new field in an inner struct keeps its methods, and its other fields", () => {
+  class Member extends Schema.Class<Member>("Member")({ user: WithRole }) {
+    get greeting() {
+      return `hello ${this.user.name}`
+    }
+  }
+  const context = StoredCallers.decode(new Map([["Member", Member]]), '{"Member":{"user":{"name":"ann"}}}')
+  const member = Context.getUnsafe(context as Context.Context<never>, Context.Service<Member>("Member"))
+  expect(member.greeting).toBe("hello ann")
+  expect(() => member.user.role).toThrow("Member.user.role")
+})
+
+it("preflight reads the callers of waiting messages, also of those on their way to another partition", () => {
+  const state = log(Named).initial as unknown as State
+  const entry = {
+    actor: "null",
+    kind: "message",
+    lane: "Log/null",
+    number: 0,
+    service: "Log",
+    procedure: "Note",
+    hops: 0,
+    dueMs: 0,
+    dateMs: null,
+    provided: '{"Caller":{"name":"ann"}}',
+    payload: JSON.stringify({ key: null, payload: "x".repeat(300_000) }),
+  } as const
+  const channels = Channels.post(state.system, { source: 1, target: 2 }, entry, 0)
+  const system = { ...channels, outbox: Outbox.append(channels.outbox, entry, 0) }
+  const check = (schemas: Record<string, Schema.Codec<unknown, unknown>>) =>
+    [...compile(log(Named)).preflight!({ ...state, system }, new Map(Object.entries(schemas)))].join()
+  expect([check({ Caller: Named }), check({ Caller: WithDefault }), check({})]).toEqual(["", "", ""])
+  expect(check({ Caller: WithRole })).toMatch(/^2 waiting messages for Log.Note .*its stored caller/)
+  expect(check({ User: Named })).toContain('this version provides "User" instead')
+})

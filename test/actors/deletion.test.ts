@@ -1,0 +1,137 @@
+/** An actor that is written again while its old rows are still being removed. */
+import { expect, it } from "@effect/vitest"
+import { Effect, Random, Schema } from "effect"
+import { Migration, type ReplicatedService, Table } from "@synod/synod"
+import { mencius } from "@synod/synod/variants"
+import type { State } from "../../src/actors/Type.ts"
+import { LeaderEvaluator } from "../../src/replicated/machine/LeaderEvaluator.ts"
+import { compile } from "../../src/replicated/machine/Procedure.ts"
+import { StateMachine } from "../../src/replicated/machine/StateMachine.ts"
+import { procedures } from "../../src/replicated/wire/rows.ts"
+import { Dice } from "../../src/testing/faults/Dice.ts"
+import * as F from "./fixture.ts"
+import { hall, Inbox, inbox, inCluster, Lines, look, Refused, room, run, script } from "./fixture.ts"
+
+const fill = (room: F.Room, count: number, by = "old") =>
+  Effect.forEach(Array(count).keys(), (at) => room.lines.set({ id: `${at}`, by }), { discard: true })
+const tell = (text: string) => script(() => Inbox.send("ann").Put({ text }))
+
+/** A leader that takes only as many steps of a purge as the test allows. */
+class Leader extends LeaderEvaluator {
+  constructor() {
+    const fail = (_: string, defect: unknown) => expect.fail(String(defect))
+    const empty = new StateMachine([room(), inbox()].map((one) => compile(one)), fail, () => {})
+    super(empty, new Map(), { overrunOf: () => undefined, isDeploying: () => false })
+    this.purge(0)
+  }
+
+  get state() {
+    return this.inner.named("Room").value as State
+  }
+
+  purge(steps: number) {
+    const { dueWork } = this.inner.named("Room")
+    dueWork.isSuspended = false
+    const head = { origin: "a", number: this.batches, seen: this.batches, nowMs: this.nowMs + 1, seed: 1, rules: 3 }
+    this.evaluate({ ...head, length: 0, entries: [] }, {
+      order: (services) => services,
+      hasRows: () => false,
+      nextRow: () => steps-- > 0 ? dueWork.rows.firstAt(this) : undefined,
+      takes: () => true,
+      begin: () => {},
+    })
+    dueWork.isSuspended = true
+  }
+
+  call(procedure: string, payload: Schema.Json) {
+    const call = { _tag: "Call", session: "", request: 0, settled: 0, service: "Room", procedure, payload } as const
+    return Reflect.get(this.schedule(call, 1), "exit")
+  }
+
+  run(code: Parameters<typeof script>[0]) {
+    return this.call("Run", { key: hall, payload: script(code) }).value
+  }
+}
+
+it.effect.each([1, 2, 3, 4])(
+  "an actor has the rows of a plain map at each step of a purge (seed %i)",
+  (seed) =>
+    Effect.gen(function* () {
+      const dice = new Dice(yield* Random.Random)
+      const leader = new Leader()
+      const plain = new Map<string, string>()
+      for (let step = 0; step < 150; step++) {
+        const id = `${dice.below(200)}`
+        const by = `step ${step}`
+        const kind = dice.oneOf("set", "set", "remove", "purge", "purge", "purge", "fill", "delete")
+        if (kind === "set") leader.run((room) => room.lines.set({ id, by })), plain.set(id, by)
+        if (kind === "remove") leader.run((room) => room.lines.remove(id)), plain.delete(id)
+        if (kind === "delete") leader.run((room) => room.delete), plain.clear()
+        if (kind === "purge") leader.purge(dice.oneOf(1, 2))
+        if (kind === "fill") {
+          leader.run((room) => fill(room, Number(id), by))
+          for (const at of Array(Number(id)).keys()) plain.set(`${at}`, by)
+        }
+        const expected = [...plain.keys()].sort().map((id) => ({ id, by: plain.get(id) }))
+        expect(JSON.stringify(leader.run((room) => room.lines.range()))).toBe(JSON.stringify(expected))
+      }
+      leader.purge(256)
+      expect([Table.size(leader.state.lines!), Table.size(leader.state.system.deletions)]).toEqual([plain.size, 0])
+    }).pipe(Random.withSeed(seed)),
+)
+
+const midway = () => {
+  const leader = new Leader()
+  leader.run((room) => Effect.andThen(fill(room, 200), room.delete))
+  leader.run((room) => fill(room, 1, "new"))
+  return leader
+}
+
+it("an operator cannot write a row that the purge would take", () => {
+  const leader = midway()
+  const put = (actor: typeof hall) =>
+    leader.call(procedures.put.name, { table: "Room.lines", row: { actor, id: "99", by: "old" } })
+  expect(put(hall).error.problem).toContain("its old rows are still being removed")
+  expect(put({ ...hall, name: "attic" })._tag).toBe("Success")
+  leader.purge(256)
+  expect(put(hall).value.outcome).toBe("inserted")
+})
+
+it("preflight fails a migration that moves new rows away from their marks, and passes any other", () => {
+  const { lines, ...rest } = midway().state
+  const migrations = [Migration.state("step", { from: Schema.Struct({}), to: Schema.Struct({}), convert: () => ({}) })]
+  const check = (next: ReplicatedService.Any, state: object) => [...compile(next).preflight!(state, new Map())]
+  expect(check(room([], { migrations }), { ...rest, lines })).toEqual([])
+  expect(check(room([], { migrations, tables: { posts: Lines } }), { ...rest, posts: lines })).toEqual([
+    expect.stringContaining('moves the rows of the table "lines"'),
+  ])
+})
+
+inCluster("a handler can delete a large actor and begin again, with rows and timers of the old names", function* () {
+  yield* run(function* (room) {
+    yield* fill(room, 300)
+    for (const at of Array(100).keys()) yield* room.timer(`${at}`, { at: 0 }).Run(tell("old"))
+    yield* room.delete
+    yield* room.lines.set({ id: "99", by: "new" })
+    yield* room.timer("99", { after: "1 second" }).Run(tell("new"))
+  })
+  yield* Effect.sleep("2 seconds")
+  expect(yield* look((room) => room.lines.range())).toEqual([{ id: "99", by: "new" }])
+  expect([yield* F.textsOf("ann"), yield* F.entries]).toEqual([["new"], []])
+})
+
+inCluster("the failures of a repeating timer share one entry, which goes with its actor", function* () {
+  yield* run((room) => room.timer("a", { every: "1 second" }).Run(script(() => Effect.fail(new Refused()))))
+  yield* Effect.sleep(5500)
+  expect(yield* F.entries).toMatchObject([{ kind: "failed", fault: { attempts: 5 } }, { kind: "timer" }])
+  yield* run((room) => room.delete)
+  expect(yield* F.entries).toEqual([])
+})
+
+inCluster("where old calls run again, a write during a purge still dies", function* () {
+  const write = (room: F.Room) => fill(room, 1)
+  expect(yield* F.defectOf(run((room) => Effect.andThen(room.delete, write(room))))).toContain("after it had deleted")
+  yield* run((room) => fill(room, 100))
+  const both = () => Effect.forEach([script((room) => room.delete), script(write)], F.Room.local(hall).Run)
+  expect(yield* F.defectOf(run(both, { ...hall, name: "attic" }))).toContain("still being removed")
+}, { protocols: [mencius], protocol: "mencius" })

@@ -1,0 +1,125 @@
+/** A full outbox refuses new work of the actor that has filled it, and lets all accepted work drain. */
+import { expect, it } from "@effect/vitest"
+import { Effect, References, Schema } from "effect"
+import { Rpc, RpcGroup } from "effect/rpc"
+import { Actor, ReadOnly, ReplicatedClient } from "@synod/synod"
+import { Simulation, TestCluster } from "@synod/synod/testing"
+import * as Admin from "../../src/actors/admin.ts"
+import { Knobs } from "../../src/testing/simulation/Knobs.ts"
+
+const outboxWeight = 100_000
+
+/** So many messages of this length. Each goes on with the next step. */
+const Step = Schema.Struct({ to: Schema.String, count: Schema.Int, length: Schema.Int, afterMs: Schema.Int })
+type Step = typeof Step.Type
+
+const Post = Actor.make("Post", {
+  key: Schema.String,
+  rpcs: RpcGroup.make(
+    Rpc.make("Pass", { payload: { steps: Schema.Array(Step), text: Schema.String } }),
+    Rpc.make("Storm"),
+    Rpc.make("Count", { success: Schema.Int }).annotate(ReadOnly, true),
+  ),
+})
+
+const server = Actor.implement(Post, {
+  state: Schema.Int,
+  initial: 0,
+  handlers: {
+    *Pass({ steps: [step, ...steps] }, self) {
+      if (self.key.startsWith("broken")) throw new Error("a bug")
+      if (step === undefined) return void (yield* self.update((count) => count + 1))
+      const { Pass } = Post.send(step.to, step.afterMs > 0 ? { after: step.afterMs } : undefined)
+      for (let sent = 0; sent < step.count; sent++) yield* Pass({ steps, text: "x".repeat(step.length) })
+    },
+    Storm: (_, { key }) => Effect.forEach("ab", (letter) => Post.send(key + letter).Storm(), { discard: true }),
+    Count: (_, self) => self.state,
+  },
+})
+
+const monthMs = 30 * 86_400_000
+const to = (to: string, more: Partial<Step> = {}) => ({ to, count: 1, length: 5000, afterMs: 0, ...more })
+const pass = (from: string, ...steps: Array<Step>) =>
+  Effect.flatMap(Post.client, (at) => at(from).Pass({ steps, text: "" }))
+const countOf = (key: string) => Effect.flatMap(Post.client, (at) => at(key).Count())
+const listed = Effect.flatMap(Admin.contractOf("Post").client, (at) => at._messages({ limit: 1000, onlyFaulty: true }))
+
+/** Calls until there is no room, and returns how many calls were accepted. */
+const fill = Effect.fnUntraced(function* (call: (number: number) => ReturnType<typeof pass>) {
+  for (let number = 0; number < 500; number++) {
+    const result = yield* Effect.result(call(number))
+    if (result._tag === "Success") continue
+    expect(result.failure).toMatchObject({ _tag: "Unavailable", code: "NoRoom" })
+    return number
+  }
+  return expect.fail("no call was refused")
+})
+
+const expectServed = Effect.fnUntraced(function* (from: string, afterMs = 0) {
+  yield* pass(from, to("relay", { afterMs }), to(`friend of ${from}`, { count: 2 }))
+  yield* Effect.sleep(afterMs + 500)
+  expect(yield* countOf(`friend of ${from}`)).toBe(2)
+})
+
+const test = (
+  name: string,
+  body: () => Generator<Effect.Effect<unknown, unknown, ReplicatedClient | TestCluster>>,
+  partitions = 1,
+) =>
+  it.effect(name, () =>
+    Effect.gen(body).pipe(
+      Effect.provide(TestCluster.layer({ services: [server], partitions })),
+      (test) => Simulation.run(test, { seed: 1 }),
+      Effect.provideService(Knobs, { outboxWeight }),
+      Effect.provideService(References.MinimumLogLevel, "None"),
+    ))
+
+test("one sender cannot use up the room of its type", function* () {
+  yield* fill((number) => pass("greedy", to(`broken ${number}`)))
+  yield* expectServed("ann")
+})
+
+test("neither can one receiver that is stuck", function* () {
+  yield* fill((number) => pass(`sender ${number}`, to("broken")))
+  yield* expectServed("ann")
+})
+
+test("neither can a storm over ever new actors, which ends with a reason", function* () {
+  yield* (yield* Post.client)("").Storm()
+  yield* Effect.sleep(300)
+  expect((yield* listed).rows[0]?.fault?.error).toContain('that began at Post/"" wait')
+  yield* expectServed("ann")
+})
+
+test("work for next month leaves room for today's, even that of the same actor", function* () {
+  yield* fill(() => pass("planner", to("reader", { afterMs: monthMs })))
+  expect(yield* fill((number) => pass(`${number}`, to(`${number}`, { afterMs: monthMs })))).toBeGreaterThan(5)
+  yield* expectServed("planner", 1000)
+})
+
+for (const partitions of [1, 2]) {
+  test(`a full backlog drains in ${partitions} partitions, although each message leads to more`, function* () {
+    const steps = (n: number) => [to(`a${n}`, { afterMs: 5000 }), to(`b${n}`, { count: 2 }), to("end", { count: 2 })]
+    const accepted = yield* fill((number) => pass(`${number}`, ...steps(number)))
+    expect(accepted * 5000).toBeGreaterThan(outboxWeight)
+    yield* Effect.sleep("20 seconds")
+    expect(yield* countOf("end")).toBe(4 * accepted)
+  }, partitions)
+}
+
+test("a sender to a partition that is down is refused in the end, and loses nothing", function* () {
+  const other = yield* Effect.provide(TestCluster, (yield* TestCluster).other("partition-1"))
+  yield* Effect.forEach(other.nodes, other.crash)
+  // Eve lives in the first partition, and Ann in the second.
+  const accepted = yield* fill(() => pass("eve", to("ann")))
+  const home = Effect.provideService(ReplicatedClient, (yield* ReplicatedClient).partitions!.home)
+  expect((yield* home(listed)).rows[0]?.fault?.error).toContain("wait for other partitions")
+  yield* Effect.forEach(other.nodes, other.restart)
+  yield* Effect.sleep("20 seconds")
+  expect(yield* countOf("ann")).toBe(accepted)
+}, 2)
+
+test("a run that sends too much is refused with that limit", function* () {
+  const { message } = yield* Effect.flip(pass("ann", to("bob", { length: 2 ** 26 })))
+  expect(message).toContain("one run may send at most 64 Mi characters")
+})

@@ -1,0 +1,55 @@
+/** The dates of repeating timers, and the time limits of messages. */
+import { expect } from "@effect/vitest"
+import { Effect } from "effect"
+import { busyFor, TestCluster } from "@synod/synod/testing"
+import { keyOf } from "../../src/actors/Outbox.ts"
+import { admin, entries, Inbox, inbox, inCluster, room, run, script, textsOf } from "./fixture.ts"
+
+inCluster("a repeating timer keeps its grid after a past date, defects and an outage", function* () {
+  const { crash, nodes, restart } = yield* TestCluster
+  let isBroken = false
+  const tick = script(() => isBroken ? Effect.die("a bug") : Effect.void)
+  const offsetAfter = (ms: number) => Effect.map(Effect.delay(entries, ms), ([timer]) => timer!.dateMs! % 5000)
+  yield* run((room) => room.timer("a", { at: -4877, every: "5 seconds" }).Run(tick))
+  expect(yield* offsetAfter(100)).toBe(123)
+  isBroken = true
+  expect(yield* offsetAfter(7000)).not.toBe(123)
+  isBroken = false
+  expect(yield* offsetAfter(9000)).toBe(123)
+  yield* Effect.forEach(nodes, crash)
+  yield* Effect.delay(Effect.forEach(nodes, restart), 12_345)
+  expect(yield* offsetAfter(3000)).toBe(123)
+})
+
+let slowMs = 0
+const slow = inbox((text) => Effect.sync(() => busyFor(text === "slow" ? slowMs : 0)))
+const timed = { services: [room(), slow], timeLimits: true }
+
+inCluster("slow messages each have their own time limit, and others pass them", function* () {
+  slowMs = 300
+  yield* run(() => Effect.replicateEffect(Inbox.send("ann").Put({ text: "slow" }), 25, { discard: true }))
+  yield* run(() => Inbox.send("bob").Put({ text: "quick" }))
+  yield* Effect.sleep(700)
+  expect(yield* textsOf("bob")).toEqual(["quick"])
+  yield* Effect.sleep("20 seconds")
+  expect((yield* textsOf("ann")).length).toBe(25)
+}, timed)
+
+inCluster("a message that overruns is listed, and gets its whole limit again only from an operator", function* () {
+  slowMs = Infinity
+  yield* run(() => Inbox.send("ann").Put({ text: "slow" }))
+  yield* Effect.sleep("10 seconds")
+  slowMs = 1000
+  yield* (yield* TestCluster).deploy(timed.services)
+  const [stuck] = yield* Effect.delay(entries, "20 seconds")
+  expect(stuck?.fault?.error).toContain("it was stopped after 5s")
+  yield* (yield* admin)._retry({ entry: keyOf(stuck!) })
+  expect(yield* Effect.delay(textsOf("ann"), "5 seconds")).toEqual(["slow"])
+}, timed)
+
+inCluster("an operator's list of long messages comes in short pages", function* () {
+  const later = Inbox.send("ann", { after: "1 hour" })
+  yield* run(() => Effect.replicateEffect(later.Put({ text: "x".repeat(400_000) }), 3, { discard: true }))
+  const { next, rows } = yield* (yield* admin)._messages({ limit: 100, onlyFaulty: false })
+  expect([rows.length, next._tag]).toEqual([2, "Some"])
+})
