@@ -17,6 +17,7 @@ import { messageOf } from "../internal/messageOf.ts"
 import { checkOptions } from "../internal/options.ts"
 import * as Table from "../model/Table.ts"
 import type { Procedure } from "../replicated/client/calls.ts"
+import { refused, type Unavailable } from "../replicated/client/errors.ts"
 import { ReplicatedClient } from "../replicated/client/ReplicatedClient.ts"
 import type { ReplicatedClientService } from "../replicated/client/ReplicatedClientService.ts"
 import { keysOfService, propsOf } from "../replicated/machine/annotations.ts"
@@ -126,14 +127,18 @@ class Machine extends LeaderEvaluator {
   }
 
   /** Runs a procedure. `context` has what its middleware would provide. */
-  perform({ payload, procedure, service }: Procedure, context: Context.Context<never>): Wire.Exit {
+  perform(
+    { payload, procedure, service }: Procedure,
+    context: Context.Context<never>,
+  ): Result.Result<Wire.Exit, Unavailable> {
     const found = this.mailboxes.has(service) ? undefined : this.services.get(service)
     if (found === undefined) throw new Error(`the test has called ${service}.${procedure}; ${cureOfLack(service)}`)
     const provided = found.service.provided.encode(context)
     const call = { _tag: "Call", session: "", request: 0, settled: 0, service, procedure, payload, provided } as const
     const kept = this.schedule(call, 1)
-    if ("_tag" in kept) throw new Error(`${service}.${procedure} was refused: ${JSON.stringify(kept)}`)
-    return kept.exit
+    if (!("_tag" in kept)) return Result.succeed(kept.exit)
+    if (kept._tag === "Unavailable" && kept.code !== undefined) return Result.fail(refused(kept))
+    throw new Error(`${service}.${procedure} was refused: ${JSON.stringify(kept)}`)
   }
 
   takeFailures(): ReadonlyArray<string> {
@@ -184,7 +189,9 @@ const failuresOf = (machine: Machine): Effect.Effect<ReadonlyArray<string>> =>
 const clientOf = (machine: Machine): ReplicatedClientService => {
   const lacking = (what: string) => Effect.die(new Error(`TestActor has no ${what}; use a TestCluster`))
   const call = (asked: Procedure) =>
-    asked.service === transactions ? lacking("transactions") : step(machine, (given) => machine.perform(asked, given))
+    asked.service === transactions
+      ? lacking("transactions")
+      : Effect.flatMap(step(machine, (given) => machine.perform(asked, given)), Effect.fromResult)
   return {
     call,
     query: (procedure) => Effect.map(call(procedure), (exit) => ({ _tag: "Answered", id: 0, exit, ageMs: 0 })),

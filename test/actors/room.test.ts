@@ -3,7 +3,7 @@ import { expect, it } from "@effect/vitest"
 import { Effect, References, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { Actor, ReadOnly, ReplicatedClient } from "@synod/synod"
-import { Simulation, TestCluster } from "@synod/synod/testing"
+import { Simulation, TestActor, TestCluster } from "@synod/synod/testing"
 import * as Admin from "../../src/actors/admin.ts"
 import { Knobs } from "../../src/testing/simulation/Knobs.ts"
 
@@ -123,3 +123,8 @@ test("a run that sends too much is refused with that limit", function* () {
   const { message } = yield* Effect.flip(pass("ann", to("bob", { length: 2 ** 26 })))
   expect(message).toContain("one run may send at most 64 Mi characters")
 })
+
+it.effect("TestActor refuses a call as a cluster does", () =>
+  Effect.map(Effect.flip(pass("ann", to("bob", { length: 2 ** 26 }))), (error) => {
+    expect(error).toMatchObject({ _tag: "Unavailable", code: "NoRoom" })
+  }).pipe(Effect.provide(TestActor.layer({ services: [server] }))))
