@@ -18,6 +18,10 @@ export interface Runnable {
   readonly actor: string
   /** The actor that has sent the message, if it is one. */
   readonly sender?: string | undefined
+  /** Names the work that has come with it: the requests of its client, or the rows that were due at the same time. */
+  readonly cohort?: string | number | undefined
+  /** Whether it is a due row. */
+  readonly isDue?: boolean
   /** The payload of a call of a service. An overrun counts against it, because one client may call for many users. */
   readonly payload?: Schema.Json | undefined
   readonly limitMs: number
@@ -47,13 +51,15 @@ export const ofCall = (procedure: Procedure, call: Request & { readonly session:
   return {
     procedure: procedure.fullName,
     actor: actor ?? call.session,
+    cohort: call.session,
     payload: actor === undefined ? call.payload : undefined,
     limitMs: procedure.timeLimitMs,
   }
 }
 
 /** A read. Reads have no order, so a costly one holds up only those of the same procedure. */
-export const ofRead = (procedure: Procedure, query: Request): Runnable => ({
+export const ofRead = (procedure: Procedure, query: Request, cohort?: number): Runnable => ({
+  cohort,
   procedure: procedure.fullName,
   actor: `${procedure.fullName} ${actorOf(procedure, query) ?? shortened(JSON.stringify(query.payload))}`,
   limitMs: procedure.timeLimitMs,

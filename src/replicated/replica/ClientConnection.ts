@@ -80,6 +80,7 @@ const responseOf = (outcome: Outcome, id: number): messages.Response =>
 
 export class ClientConnection implements Connection {
   private isClosed = false
+  private readonly number: number
   /** The nonce that all sessions of this connection share, so that they use one transaction quota. */
   private nonce: string | undefined
   /** Each of these ends a wait for another leader, or for a later view. */
@@ -97,6 +98,7 @@ export class ClientConnection implements Connection {
 
   constructor(parts: ClientParts, respond: Respond, onParked: (id: number) => void = () => {}, address?: string) {
     this.with = parts
+    this.number = parts.queries.nextConnection++
     this.respond = parts.outlet((response) => {
       if (this.isClosed) return
       this.timer.stop(response)
@@ -220,7 +222,7 @@ export class ClientConnection implements Connection {
     invariant(request.guest === undefined || provided !== undefined, "a guest's query has passed no middleware")
     const { consistency, id } = request
     const { blocked, liveQueries, machine, queries, readClock, reads } = this.with
-    const query = { request, accepted, provided }
+    const query = { request, accepted, provided, connection: this.number }
     const ageMs = () => consistency === "stale" ? reads.ageMs : 0
     const answer = (reading: Reading) =>
       respond(this.refusalOf(request, reading) ?? messages.Answered({ id, exit: reading.exit, ageMs: ageMs() }))

@@ -299,8 +299,8 @@ export class Parts {
   // Events of the log. The applier reports only what is decided.
 
   private readonly onInstalled = (writeSet: WriteSet, own: Evaluation | undefined): void => {
-    const { head, services } = writeSet
-    this.observeTime()
+    const { head, longRun, services } = writeSet
+    this.observeTime(longRun === undefined || longRun.culprit !== undefined ? 0 : longRun.ms - 1)
     if (head.founding !== undefined) this.identification.observe()
     this.rules.observe()
     this.partition?.installed(writeSet)
@@ -343,9 +343,10 @@ export class Parts {
     if (this.applier.hasReplayed) this.applier.compactIfDue()
   }
 
-  private observeTime(): void {
+  /** A batch has the time at which it began. If a long run in it changes the leader, the next one must not lose that run's time. */
+  private observeTime(runMs = 0): void {
     const { machine, origin } = this.core
-    const nowMs = Math.max(machine.nowMs, machine.ownership?.state.notBeforeMs ?? 0)
+    const nowMs = Math.max(machine.nowMs + runMs, machine.ownership?.state.notBeforeMs ?? 0)
     this.clock.observe(nowMs, machine.origin === origin ? "itself" : "another")
   }
 

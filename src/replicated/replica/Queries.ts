@@ -25,6 +25,8 @@ export interface Query {
   readonly request: messages.Query
   readonly accepted: Accepted
   readonly provided: Context.Context<never> | undefined
+  /** Tells the connections of a node apart. */
+  readonly connection?: number
 }
 
 /** What a run of a query has shown. */
@@ -72,12 +74,14 @@ interface Done {
 /** The time limit of a whole slice. A query that is cut off by it runs again in a turn of its own. */
 const togetherMs = 100
 
-export const runnableOf = ({ accepted, request }: Query): Runnable => ofRead(accepted.located.procedure, request)
+export const runnableOf = ({ accepted, connection, request }: Query): Runnable =>
+  ofRead(accepted.located.procedure, request, connection)
 
 /**
  * The reads of one replica. Setting a time limit costs more than most reads, so those that come together share one.
  */
 export class Queries {
+  nextConnection = 0
   private readonly waiting: Backlog<Queued>
   private isAwake = false
   private readonly with: Dependencies

@@ -30,3 +30,22 @@ it.effect("a day fails if an accepted message that should take effect does not",
     ({ violations }) => expect(violations.at(-1)?.what).toContain("errand 0 of the neighbour has not taken effect"),
   )
 })
+
+const many = { spread: "fan-out", procedure: "Run" } as const
+
+it.effect.each(
+  [
+    ["quick actors whose timers all turn slow", { ...many, kind: "slow", runMs: 300, way: "timers", count: 20 }, 1],
+    ["a flood of timers", { ...many, kind: "flooding", runMs: 5, way: "timers", count: 400 }, 1],
+    ["a flood of calls to new actors", { ...many, kind: "flooding", runMs: 5, way: "calls", count: 400 }, 1],
+    ["slow reads of new actors", { ...many, kind: "slow", runMs: 60, way: "reads", count: 60 }, 1],
+    ["runs that change the leader", { ...many, kind: "slow", runMs: 1000, way: "messages", count: 20 }, 3],
+    ["an endless read", { ...many, kind: "endless", way: "reads", count: 1 }, 3],
+    ["a full backlog", { kind: "full backlog", length: 1_200_000, isDueToday: true }, 1],
+    ["a huge deletion", { kind: "huge deletion", rows: 2000 }, 1],
+  ] as const,
+)("healthy work keeps its bound beside %s", ([, neighbour, nodes]) =>
+  Effect.map(
+    verdictOf(subjectWith(neighbour, { nodes, forMs: nodes > 1 ? 12_000 : 4000 })),
+    ({ violations }) => expect(violations).toEqual([]),
+  ))

@@ -5,11 +5,15 @@
  * @module
  */
 import type { Runnable } from "../../machine/Runnable.ts"
+import { lightMs } from "./Costs.ts"
 import { FairQueue, type Lane } from "./FairQueue.ts"
 import { sliceMs, type Turns } from "./Turns.ts"
 
 /** The most lanes that one look sets aside. */
 const maxSetAside = 256
+
+/** A run counts this much if nothing is known of it. Otherwise a crowd of new actors would go before all others. */
+const unknownMs = lightMs / 4
 
 /** An item of a backlog. */
 export interface Item {
@@ -41,8 +45,9 @@ export class Backlog<A extends Item> {
   constructor(dependencies: Dependencies<A>) {
     this.with = dependencies
     this.queue = new FairQueue({
-      procedureOf: ({ runnable }) => runnable.procedure,
-      costOf: ({ runnable }) => dependencies.turns.costs.of(runnable),
+      // A light run must not wait for a crowd of heavier ones, even within its procedure.
+      procedureOf: ({ runnable: { procedure } }, costMs) => costMs < lightMs ? procedure : `heavy ${procedure}`,
+      costOf: ({ runnable }) => dependencies.turns.costs.of(runnable) || (runnable.procedure === "" ? 0 : unknownMs),
     })
   }
 

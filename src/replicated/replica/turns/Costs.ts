@@ -1,9 +1,9 @@
 /**
  * Predicts how long a run will take, from the latest runs of the same procedure.
  *
- * The best guide is the same actor. For an actor that is new here, it is the other messages of the same sender, and then the
- * latest other new actor. So one slow actor says nothing about those that have run before, and a burst is known after its
- * first run.
+ * The best guide is the same actor. But an actor may be new here, and many known ones may turn slow at once, as at the end of a
+ * month. Then the guide is the work that has come with it: from the same sender, or in the same cohort. So a burst is known after
+ * its first runs, and says nothing about other work.
  *
  * @module
  */
@@ -13,13 +13,77 @@ import { Recent } from "../Recent.ts"
 /** A run that takes this long is slow. */
 export const slowMs = 25
 
+/** A shorter run is light. Its exact time is mostly noise. */
+export const lightMs = 0.75
+
+/** A run is a surprise if it takes so many times as long as its actor's last one. */
+const surprise = 3
+
 /** After a slow run, an actor needs up to ten quick ones to count as quick again. */
 const fading = { from: 16 * slowMs, by: 3 / 4 }
 
-/** How many slow actors and senders are remembered per procedure, and at least how many quick actors. */
+/** How many slow actors and bursts are remembered per procedure, and at least how many quick actors. */
 const maxRemembered = 1024
 
-type Named = Pick<Runnable, "procedure" | "actor" | "sender">
+export type Named = Pick<Runnable, "procedure" | "actor" | "sender" | "cohort" | "isDue">
+
+/** The times of the latest runs, since the last light one. */
+type Streak = ReadonlyArray<number>
+
+const none: Streak = []
+
+const sourcesOf = ({ cohort, sender }: Named): ReadonlyArray<string> =>
+  sender === undefined ? [String(cohort)] : [sender, String(cohort)]
+
+/** What the runs that nobody could foresee say about the next one. */
+class Trend {
+  private readonly ofSources = new Recent<Streak>(maxRemembered)
+  /** It has only the first run from each source, so one burst does not speak for all. It counts only if they were slow. */
+  private ofAll = none
+  /** So many runs from one source make a trend, or one more from different sources. */
+  private readonly length: number
+
+  constructor(length: number) {
+    this.length = length
+  }
+
+  of(run: Named): number {
+    const { length, ofAll, ofSources } = this
+    const allMs = ofAll.length > length ? Math.min(...ofAll) : 0
+    let ms = allMs >= slowMs ? allMs : 0
+    if (ofSources.isEmpty) return ms
+    for (const source of sourcesOf(run)) {
+      const streak = ofSources.get(source)
+      if (streak?.length === length) ms = Math.max(ms, Math.min(...streak))
+    }
+    return ms
+  }
+
+  note(run: Named, ms: number): void {
+    const { length, ofSources } = this
+    if (ms < lightMs) {
+      this.ofAll = none
+      if (!ofSources.isEmpty) sourcesOf(run).forEach((source) => ofSources.delete(source))
+      return
+    }
+    const sources = sourcesOf(run)
+    const isFirst = sources.every((source) => ofSources.get(source) === undefined)
+    const contradicts = this.ofAll.some((earlierMs) => earlierMs > surprise * ms)
+    if (isFirst || contradicts) this.ofAll = [...this.ofAll, ms].slice(-length - 1)
+    for (const source of sources) ofSources.set(source, [...ofSources.get(source) ?? none, ms].slice(-length))
+  }
+}
+
+/** A known actor speaks for itself, so it takes more runs to doubt it. */
+class Trends {
+  readonly ofNew = new Trend(1)
+  readonly ofKnown = new Trend(2)
+
+  note(run: Named, ms: number, lastMs: number | undefined): void {
+    if (lastMs === undefined) this.ofNew.note(run, ms)
+    else if (lastMs < slowMs) this.ofKnown.note(run, lastMs < lightMs || ms > surprise * lastMs ? ms : 0)
+  }
+}
 
 interface Slow {
   readonly ms: number
@@ -33,34 +97,29 @@ interface Slow {
 class OfProcedure {
   /** They are kept apart, so that a crowd of quick actors cannot push them out. */
   readonly slowActors = new Recent<Slow>(maxRemembered)
-  readonly slowSenders = new Recent<number>(maxRemembered)
-  newcomerMs = 0
+  private readonly ofRequests = new Trends()
+  private readonly ofDueRows = new Trends()
   /** Two generations, since every call changes them, and evicting one at a time is slow. */
   private quick = new Map<string, number>()
   private earlier = new Map<string, number>()
+
+  trendsOf({ isDue }: Named): Trends {
+    return isDue ? this.ofDueRows : this.ofRequests
+  }
 
   ofActor(actor: string): number | undefined {
     const slow = this.slowActors.isEmpty ? undefined : this.slowActors.get(actor)
     return slow?.ms ?? this.quick.get(actor) ?? this.earlier.get(actor)
   }
 
-  ofSender(sender: string | undefined): number | undefined {
-    return sender === undefined || this.slowSenders.isEmpty ? undefined : this.slowSenders.get(sender)
-  }
-
   hasEnded(actor: string): boolean {
     return this.slowActors.get(actor)?.hasEnded ?? this.ofActor(actor) !== undefined
   }
 
-  noteNewcomer(sender: string | undefined, ms: number): void {
-    const isOfBurst = this.ofSender(sender) !== undefined
-    if (!isOfBurst) this.newcomerMs = ms
-    if (sender === undefined) return
-    if (ms >= slowMs) this.slowSenders.set(sender, ms)
-    else if (isOfBurst) this.slowSenders.delete(sender)
-  }
-
-  noteQuick(actor: string, ms: number): void {
+  noteActor(actor: string, ms: number, stoppedMs: number): void {
+    if (ms >= slowMs) {
+      return this.slowActors.set(actor, { ms, stoppedMs, hasEnded: stoppedMs === 0 || this.hasEnded(actor) })
+    }
     if (!this.slowActors.isEmpty) this.slowActors.delete(actor)
     if (this.quick.set(actor, ms).size < maxRemembered) return
     this.earlier = this.quick
@@ -71,10 +130,18 @@ class OfProcedure {
 export class Costs {
   private readonly procedures = new Map<string, OfProcedure>()
 
-  /** The time that a run is expected to take; 0 if its procedure has never run. */
-  of({ actor, procedure, sender }: Named): number {
-    const known = this.procedures.get(procedure)
-    return known === undefined ? 0 : known.ofActor(actor) ?? known.ofSender(sender) ?? known.newcomerMs
+  /** The time that a run is expected to take; 0 if nothing is known. */
+  of(run: Named): number {
+    const known = this.procedures.get(run.procedure)
+    if (known === undefined) return 0
+    const ms = known.ofActor(run.actor)
+    if (ms === undefined) return known.trendsOf(run).ofNew.of(run)
+    return ms >= slowMs ? ms : Math.max(ms, known.trendsOf(run).ofKnown.of(run))
+  }
+
+  /** Whether this very actor has been slow, and not just others like it. */
+  isKnownSlow({ actor, procedure }: Named): boolean {
+    return this.procedures.get(procedure)?.slowActors.get(actor) !== undefined
   }
 
   /** Whether a recent run of this procedure for this actor has ended by itself. */
@@ -88,17 +155,11 @@ export class Costs {
   }
 
   /** Notes a run that has ended after this time, or was stopped then. */
-  note({ actor, procedure, sender }: Named, ms: number, hasEnded: boolean): void {
-    let known = this.procedures.get(procedure)
-    if (known === undefined) this.procedures.set(procedure, known = new OfProcedure())
-    const lastMs = known.ofActor(actor)
-    if (lastMs === undefined) known.noteNewcomer(sender, ms)
-    const expectedMs = Math.max(ms, Math.min(lastMs ?? 0, fading.from) * fading.by)
-    if (expectedMs < slowMs) known.noteQuick(actor, expectedMs)
-    else {known.slowActors.set(actor, {
-        ms: expectedMs,
-        hasEnded: hasEnded || known.hasEnded(actor),
-        stoppedMs: hasEnded ? 0 : ms,
-      })}
+  note(run: Named, ms: number, hasEnded: boolean): void {
+    let known = this.procedures.get(run.procedure)
+    if (known === undefined) this.procedures.set(run.procedure, known = new OfProcedure())
+    const lastMs = known.ofActor(run.actor)
+    if (run.cohort !== undefined) known.trendsOf(run).note(run, ms, lastMs)
+    known.noteActor(run.actor, Math.max(ms, Math.min(lastMs ?? 0, fading.from) * fading.by), hasEnded ? 0 : ms)
   }
 }

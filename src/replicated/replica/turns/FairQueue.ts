@@ -13,7 +13,7 @@ import { Recent } from "../Recent.ts"
 
 /** What a queue needs to know of its items. */
 export interface Weights<A> {
-  readonly procedureOf: (item: A) => string
+  readonly procedureOf: (item: A, costMs: number) => string
   /** The time that it is expected to take. */
   readonly costOf: (item: A) => number
 }
@@ -133,7 +133,9 @@ export class FairQueue<A> {
       if (next === undefined) return undefined
       // A burst arrives before its first run shows what each will cost.
       const { costMs, lane } = next.first
-      if (corrections === maxCorrections || this.weights.costOf(lane.first.item) <= 2 * costMs) return lane
+      const latestMs = this.weights.costOf(lane.first.item)
+      const isInPlace = latestMs <= 2 * costMs && this.procedureOf(lane.first.item, latestMs) === next
+      if (isInPlace || corrections === maxCorrections) return lane
       this.resume(lane)
     }
   }
@@ -166,8 +168,8 @@ export class FairQueue<A> {
   resume(lane: Lane<A>): void {
     this.suspend(lane)
     const { arrival, item } = lane.first
-    const procedure = this.procedureOf(item)
     const costMs = this.weights.costOf(item)
+    const procedure = this.procedureOf(item, costMs)
     const endMs = Math.max(procedure.sharedMs, procedure.ends.get(lane.name) ?? 0) + costMs
     lane.place = { lane, procedure, costMs, endMs, arrival }
     procedure.places.set(lane.place, true)
@@ -198,8 +200,8 @@ export class FairQueue<A> {
     procedure.ends.set(lane.name, endMs)
   }
 
-  private procedureOf(item: A): Procedure<A> {
-    const name = this.weights.procedureOf(item)
+  private procedureOf(item: A, costMs: number): Procedure<A> {
+    const name = this.weights.procedureOf(item, costMs)
     const procedure = this.procedures.get(name) ?? new Procedure()
     this.procedures.set(name, procedure)
     return procedure

@@ -39,6 +39,8 @@ export class LongReads {
   readonly listeners: Set<() => void> = new Set()
   /** By the actor of the read, whose name includes its procedure. */
   private readonly claims = new Recent<Claim>(maxOverruns)
+  /** A notice that was sent again may come twice, and its overrun must count once. */
+  private lastHeard: string | undefined
   private readonly with: Dependencies
 
   constructor(dependencies: Dependencies) {
@@ -68,7 +70,10 @@ export class LongReads {
   ended(runnable: Runnable, ms: number, culprit?: string): void {
     if (this.stateOf(runnable) !== "here") return
     this.claims.delete(runnable.actor)
-    this.send({ _tag: "Ended", origin: this.with.origin, run: reportOf(runnable, ms, culprit) })
+    this.send(
+      { _tag: "Ended", origin: this.with.origin, run: reportOf(runnable, ms, culprit) },
+      marginMs / noticeTimeoutMs,
+    )
   }
 
   /** Takes a notice from the log. */
@@ -78,6 +83,9 @@ export class LongReads {
       if (_tag === "Begins" && state === "asked") this.claim(run, "here")
       return
     }
+    const text = JSON.stringify([_tag, origin, run])
+    if (text === this.lastHeard) return
+    this.lastHeard = text
     if (_tag === "Ended") this.with.turns.hear(run)
     else this.with.turns.costs.note(run, briefMs, false)
     if (state !== "here") this.claim(run, "elsewhere", _tag === "Begins" ? run.ms + marginMs : 0)
@@ -103,7 +111,11 @@ export class LongReads {
     return claim !== undefined && this.with.turns.nowMs() < claim.untilMs ? claim.state : undefined
   }
 
-  private send(notice: Notice): void {
-    this.with.submit(toNotice(notice), () => {})
+  /** A long read may have cost its node the lead, or its connections. So the notice of its end needs several tries. */
+  private send(notice: Notice, retries = 0): void {
+    const { after, submit } = this.with
+    submit(toNotice(notice), () => {
+      if (retries > 0) after(noticeTimeoutMs, () => this.send(notice, retries - 1))
+    })
   }
 }

@@ -14,7 +14,7 @@ import { Number, Record } from "effect"
 import type { Timers } from "../../../internal/time/Timers.ts"
 import type { Runnable } from "../../machine/Runnable.ts"
 import type { LongRun } from "../../machine/WriteSet.ts"
-import { Costs, slowMs } from "./Costs.ts"
+import { Costs, type Named, slowMs } from "./Costs.ts"
 import { FairQueue } from "./FairQueue.ts"
 import { briefMs, Overruns } from "./Overruns.ts"
 
@@ -41,6 +41,13 @@ export type Class = keyof typeof shares
 /** A class counts as active for so long after its work. After a slow run that is an eighth of the run, within these bounds. */
 const quietMs = { minimum: 5, maximum: 25 }
 
+/** A run of an election timeout may change the leader. Clients then need some time to find the next one. */
+const deposingMs = 2 * briefMs
+const searchMs = 300
+
+/** The longest that a class gives way to others after a slow run. */
+const maxGivingWayMs = 50
+
 /** If a turn has not been used after this long, the next one begins. Its holder may be waiting for the log. */
 const turnMs = 250
 
@@ -65,6 +72,7 @@ interface Dependencies {
 /** What one class has used. */
 class Account {
   activeMs = -Infinity
+  givesWayUntilMs = -Infinity
   /** Set while it waits. Only a timer ends a wait, so the node reads its sockets first, however busy it has been since. */
   cancelWait: (() => void) | undefined
   /** Called when its wait is over. */
@@ -142,9 +150,11 @@ export class Turns {
 
   /** Runs a slice of a class, and notes its time. */
   slice<A>(name: Class, run: () => A): A {
-    const beginMs = this.nowMs() - this.slow.totalMs
+    const { slow } = this
+    const beginMs = this.nowMs() - slow.totalMs
     const result = run()
     this.used(name, this.nowMs() - this.slow.totalMs - beginMs)
+    if (this.slow !== slow) this.rest(name)
     return result
   }
 
@@ -160,20 +170,28 @@ export class Turns {
   }
 
   /** Notes a run that has just ended by itself, or was stopped. Call it outside any time limit. */
-  ran(runnable: Pick<Runnable, "procedure" | "actor" | "sender">, ms: number, hasEnded = true): void {
+  ran(runnable: Named, ms: number, hasEnded = true): void {
     this.costs.note(runnable, ms, hasEnded)
     if (ms >= slowMs) this.slow = { endMs: this.nowMs(), ms, totalMs: this.slow.totalMs + ms }
   }
 
-  /** Learns from a long run at another node. Clients have waited for that too. */
+  /** A class has had a slow run that nobody foresaw. Its next run may be another, so all other work goes first. */
+  giveWay(name: Class): void {
+    this.accounts[name].givesWayUntilMs = this.nowMs() + Math.min(this.slow.ms, maxGivingWayMs)
+    this.rest(name)
+  }
+
+  /** Learns from a long run at another node. Clients have waited for that too, so their calls go before any due row. */
   hear(run: LongRun): void {
     this.ran(run, run.ms, run.culprit === undefined)
     if (run.culprit !== undefined) this.overruns.add(run.procedure, run.culprit)
+    if (run.ms >= deposingMs) this.wait(this.accounts.due, 2 * maxGivingWayMs)
   }
 
-  /** Queues for a turn. The messages of one sender share a lane, so a burst does not keep other slow work waiting. */
+  /** Queues for a turn. A burst shares one lane, by its sender or its cohort, so it does not keep other work waiting. */
   awaitTurn(ticket: Ticket): void {
-    this.tickets.push(ticket.runnable.sender ?? ticket.runnable.actor, ticket)
+    const { runnable, runnable: { actor, cohort = actor, sender } } = ticket
+    this.tickets.push(sender ?? (this.costs.isKnownSlow(runnable) ? actor : String(cohort)), ticket)
     if (this.cancelOffer === undefined) this.offerAfter(0)
   }
 
@@ -191,8 +209,9 @@ export class Turns {
 
   private waitMs(account: Account): number {
     const nowMs = this.nowMs()
-    const { solventMs } = account
-    return solventMs <= nowMs ? 0 : Math.min(solventMs, this.activeMs(nowMs, account) + quietMs.minimum) - nowMs
+    const untilMs = Math.max(account.solventMs, account.givesWayUntilMs)
+    if (untilMs <= nowMs) return 0
+    return Math.min(untilMs, Math.max(this.slow.endMs, this.activeMs(nowMs, account)) + quietMs.minimum) - nowMs
   }
 
   /** When quick work last ran, apart from that of one class. */
@@ -232,6 +251,7 @@ export class Turns {
     const { endMs, ms } = this.slow
     const ownMs = Math.min(this.costs.of(runnable), this.overruns.allowedMs(runnable))
     const quietAtMs = Math.max(endMs, this.activeMs(this.nowMs())) + Number.clamp(ms / 8, quietMs)
-    return Math.max(this.turnEndsMs, Math.min(endMs + Math.max(ownMs, Math.min(ms, briefMs)), quietAtMs))
+    const settledMs = ms < deposingMs ? endMs : endMs + searchMs
+    return Math.max(this.turnEndsMs, settledMs, Math.min(endMs + Math.max(ownMs, Math.min(ms, briefMs)), quietAtMs))
   }
 }

@@ -237,6 +237,8 @@ export class Agenda {
       procedure: procedure?.fullName ?? this.whereOf(row),
       actor,
       sender,
+      cohort: row.atMs,
+      isDue: true,
       limitMs: procedure?.timeLimitMs ?? defaultTimeLimitMs,
       allowance: call?.allowance,
     }

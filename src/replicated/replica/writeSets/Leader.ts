@@ -40,8 +40,14 @@ interface Dependencies
 /** A hold lasts so much longer than its work, so that the result can arrive. */
 const marginMs = 3000
 
-/** The pause before a command is proposed again, or the log is tried after it has refused one. */
+/** The longest pause before a command is proposed again, or the log is tried after it has refused one. */
 const pauseMs = 100
+
+/**
+ * When a result is proposed again, while it is not decided. After a long handler the connections may be dead, and the hold would
+ * end before the log gives up.
+ */
+const copiesAtMs = { whole: [0, 25, 50, 75, 125, 250, 500, 1000, 1500], part: [0, 750, 1500] }
 
 /** An evaluator, and the due rows that wait for it. */
 interface Working {
@@ -314,13 +320,12 @@ export class Leader {
       Effect.suspend(() => this.held.has(id) ? Effect.asVoid(this.with.log.propose(command)) : Effect.void)
     const again = {
       while: ({ _tag }: ProposeError) => _tag !== "CommandTooLong" && _tag !== "ProposalTimeout",
-      schedule: Schedule.spaced(pauseMs),
+      schedule: Schedule.min([Schedule.exponential(restMs), Schedule.spaced(pauseMs)]),
       times: marginMs / pauseMs,
     }
     const attempt = (command: Schema.Json, afterMs: number) =>
       Effect.retry(afterMs === 0 ? propose(command) : Effect.delay(propose(command), afterMs), again)
-    // After a long handler the connections may be dead, and the hold would end before the log gives up.
-    const delaysOf = (at: number) => at === 0 ? [0, marginMs / 4, marginMs / 2] : [0]
+    const delaysOf = (at: number) => at > 0 ? [0] : copiesAtMs[commands.length === 1 ? "whole" : "part"]
     return Effect.forEach(
       commands,
       (command, at) => Effect.raceAllFirst(delaysOf(at).map((ms) => attempt(command, ms))),

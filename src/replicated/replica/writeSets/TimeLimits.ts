@@ -16,6 +16,7 @@ import type { LeaderEvaluator } from "../../machine/LeaderEvaluator.ts"
 import type { Overrun, Runnable } from "../../machine/Runnable.ts"
 import type { LongRun } from "../../machine/WriteSet.ts"
 import type { Core } from "../core.ts"
+import { slowMs } from "../turns/Costs.ts"
 import { briefMs, culpritOf, defectAfter, lateMs, nameOfRun, overrun, reportOf } from "../turns/Overruns.ts"
 import { sliceMs } from "../turns/Turns.ts"
 import type { Plan, Slice, Timed } from "./Slice.ts"
@@ -103,11 +104,13 @@ export class TimeLimits {
     slice.end()
     if (evaluator.spoiled !== undefined) return this.blame(evaluator.spoiled.runs, evaluator.spoiled.defect)
     const last = slice.runs.at(-1)
-    if (last !== undefined && last.ms >= longMs) this.longRun = reportOf(last.runnable, last.ms)
+    if (last !== undefined && last.ms >= slowMs) this.restAfter(last, plan)
     // A limit below that of the batch can be enforced only in a turn of its own.
     const hasExceeded = within !== undefined && last?.canWait && !this.isPlanned(last, plan) &&
       last.ms > last.runnable.limitMs
-    return hasExceeded && this.with.turns.isSlow(last.runnable) ? tryAgain : evaluation
+    if (hasExceeded && this.with.turns.isSlow(last.runnable)) return tryAgain
+    if (last !== undefined && last.ms >= longMs) this.longRun = reportOf(last.runnable, last.ms)
+    return evaluation
   }
 
   private allowedMs(runnable: Runnable): number {
@@ -125,6 +128,13 @@ export class TimeLimits {
     return plan._tag !== "Quick" && plan.runnable === runnable
   }
 
+  /** After a slow run out of turn, the node must read its sockets before it risks another. */
+  private restAfter(slow: Timed, plan: Plan): void {
+    if (this.isPlanned(slow, plan) || !slow.canWait) return
+    if (slow.run.reason._tag === "Call") this.with.turns.rest("calls")
+    else this.with.turns.giveWay("due")
+  }
+
   /** Finds more time for the run that was under way. If it has had its time already, it dies at its next try. */
   private stopped({ elapsedMs, plan, runs }: Slice, limitMs: number): Spoiled {
     const last = runs.at(-1)
@@ -136,6 +146,7 @@ export class TimeLimits {
     const allowedMs = this.allowedMs(runnable)
     const isAlone = this.holdsLog || this.isPlanned(last, plan)
     this.with.turns.ran(runnable, ms, false)
+    this.restAfter(last, plan)
     // A first stop may be the fault of a busy machine.
     const isAtFault = ms >= nearly * allowedMs && (isAlone || allowedMs < runnable.limitMs)
     if (isAtFault && !this.excuses(last.run, elapsedMs - limitMs)) return this.overran(last, allowedMs)

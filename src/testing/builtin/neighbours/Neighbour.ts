@@ -77,6 +77,9 @@ const stepsOf = ({ spread, way }: Burst, number: number): ReadonlyArray<Step> =>
   return spread === "fan-out" ? outwards : [...outwards, send(home.key)]
 }
 
+/** A call that sent thousands would be a slow run itself. */
+const errandsPerCall = 100
+
 const burst = (given: Burst, traits: Pick<Errand, "dies" | "runMs">, witness: Witness): Act => {
   const { ledger } = witness
   const { count, procedure, spread, way } = given
@@ -99,7 +102,9 @@ const burst = (given: Burst, traits: Pick<Errand, "dies" | "runMs">, witness: Wi
       return ignoring(ledger.set("Sirens", errands, fuseMs, isDoomed ? "may wait" : "takes effect"))
     default: {
       const travelling = errands.map((errand, number) => ({ ...errand, steps: stepsOf(given, number) }))
-      return ignoring(ledger.begin(home, travelling, isDoomed ? "takes effect, or is listed" : "takes effect"))
+      const fate = isDoomed ? "takes effect, or is listed" : "takes effect"
+      const begin = (some: ReadonlyArray<Errand>) => ignoring(ledger.begin(home, some, fate))
+      return Effect.forEach(Arr.chunksOf(travelling, errandsPerCall), begin, { discard: true })
     }
   }
 }

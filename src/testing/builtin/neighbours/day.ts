@@ -79,11 +79,12 @@ const startHouse = Effect.fnUntraced(function* (day: Day, nodes: ReadonlyArray<N
   const fork = yield* FiberSet.makeRuntime<never>()
   const crashes: Array<Crash> = []
   const crash = Effect.fnUntraced(function* (node: NodeId) {
-    const atMs = yield* Clock.currentTimeMillis
+    const own = { atMs: yield* Clock.currentTimeMillis, downMs: 0 }
+    crashes.push(own)
     stage.situations.reached(Situations.crashed)
     yield* site.crash(node)
     yield* Effect.delay(Effect.ignore(site.restart(node)), restartMs)
-    crashes.push({ atMs, downMs: nodes.length > 2 ? 0 : (yield* Clock.currentTimeMillis) - atMs })
+    if (nodes.length <= 2) own.downMs = (yield* Clock.currentTimeMillis) - own.atMs
   })
   const endProcess = (node: NodeId) => Effect.andThen(Effect.sync(() => fork(crash(node))), Effect.never)
   const site: Site.Site = yield* Site.make({
