@@ -42,15 +42,22 @@ export const argumentsFor = (program: string): ReadonlyArray<string> =>
     ? [...process.execArgv, program]
     : ["run", "-A", ...keepsPackages, ...importFlags(), program]
 
+const v8Flags = [
+  // Under load, the young heap would grow to twice this size, and the old one to four times its live data.
+  "--max-semi-space-size=16",
+  "--heap-growing-percent=50",
+  // See `time/watchdog.ts`.
+  "--no-turboshaft-loop-unrolling",
+].join()
+
 /**
- * The variables that keep a node's process small, wherever Synod starts or describes one. Those that are set already win: of two
+ * The variables that keep a node's process small and its handlers stoppable, wherever Synod starts or describes one. Those that are set already win: of two
  * V8 flags, the later one counts.
  */
 export const nodeVariables = (
   { DENO_V8_FLAGS: flags, MALLOC_ARENA_MAX: arenas = "1" }: NodeJS.ProcessEnv = process.env,
 ): { readonly DENO_V8_FLAGS: string; readonly MALLOC_ARENA_MAX: string } => ({
-  // Under load, the young heap would grow to twice this size, and the old one to four times its live data.
-  DENO_V8_FLAGS: `--max-semi-space-size=16,--heap-growing-percent=50${flags ? `,${flags}` : ""}`,
+  DENO_V8_FLAGS: flags ? `${v8Flags},${flags}` : v8Flags,
   // Otherwise glibc keeps, for each of V8's threads, the most memory that it ever needed to compile a function.
   MALLOC_ARENA_MAX: arenas,
 })

@@ -15,6 +15,7 @@ export const Busy = ReplicatedService.make("Busy", {
     "1500 millis",
   ).add(
     Rpc.make("Fill", { payload: { count: Schema.Int }, success: Schema.Int }).annotate(TimeLimit, "1 minute"),
+    Rpc.make("Hoard").annotate(TimeLimit, "1 minute"),
   ),
   state: Rows,
   initial: Table.empty(Rows),
@@ -24,6 +25,9 @@ export const Busy = ReplicatedService.make("Busy", {
     },
     *Stare() {
       for (;;) yield* Effect.void
+    },
+    *Hoard() {
+      for (const kept = [];;) kept.push(new Array(1000).fill(0.5))
     },
     *Fill(rows, { count }) {
       const ids = Array.from({ length: count }, (_, at) => Table.size(rows) + at)

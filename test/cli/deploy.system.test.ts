@@ -3,6 +3,7 @@ import { Effect, Fiber } from "effect"
 import { expect, it } from "vitest"
 import { KeyValue } from "@synod/synod"
 import { Shop } from "../../examples/changing-a-service/v1.ts"
+import { nodeVariables } from "../../src/internal/program.ts"
 import * as WebSocketClient from "../../src/replicated/client/mod.ts"
 import { Busy } from "./busy.ts"
 import { addressesAt, boot, freePorts, output, run, type Running, temporaryDirectory } from "./program.ts"
@@ -83,7 +84,8 @@ it("a handler that never ends costs its caller an error, and one that changes 10
     let isOver = false
     const load = yield* Effect.forkChild(Effect.repeat(Put({ key: "k", value: "v" }), { until: () => isOver }))
     for (const call of [Spin(), Stare()]) {
-      expect(String(yield* Effect.exit(call))).toContain("it was stopped after 1s 500ms")
+      // The client may have sent the read to another node by then, which has heard of the overrun.
+      expect(String(yield* Effect.exit(call))).toMatch(/(it was stopped after|used up its time limit of) 1s 500ms/)
     }
     expect([yield* Fill({ count: 100_000 }), yield* Fill({ count: 1 })]).toEqual([100_000, 100_001])
     isOver = true
@@ -91,4 +93,20 @@ it("a handler that never ends costs its caller an error, and one that changes 10
   }).pipe(Effect.provide(clientOf(cluster.nodes)), Effect.runPromise)
   await cluster.printed(/a defect in Busy\.Spin/)
   await cluster.printed(/a defect in Busy\.Stare/)
+})
+
+it("a handler that would fill the heap is stopped before its time limit, and its node lives on", async () => {
+  const port = freePorts()
+  const flags = ["--node", "a", "--members", `a=127.0.0.1:${port}:${port + 1}`, "--disk", "new"]
+  const env = {
+    SYNOD_SECRET: "a secret of some length",
+    ...nodeVariables({ DENO_V8_FLAGS: "--max-old-space-size=1024" }),
+  }
+  const program = new URL("busy.ts", import.meta.url).pathname
+  await run(["serve", ...flags, "--directory", `${temporaryDirectory()}/a`], env, program).printed(/leads/)
+  await Effect.gen(function* () {
+    const { Fill, Hoard } = yield* Busy.client
+    expect(String(yield* Effect.exit(Hoard()))).toContain("it was filling the node's memory")
+    expect(yield* Fill({ count: 1 })).toBe(1)
+  }).pipe(Effect.provide(clientOf(`127.0.0.1:${port + 1}`)), Effect.runPromise)
 })

@@ -1,6 +1,7 @@
 /** The manifest docs/kubernetes.yaml. Its pods are started on this machine as Kubernetes would start them. */
 import { readFileSync } from "node:fs"
 import { expect, it } from "vitest"
+import { nodeVariables } from "../../src/internal/program.ts"
 import { Result, Schema } from "effect"
 import * as Yaml from "effect/encoding/Yaml"
 import { variableOf } from "../../src/serve/settings/load.ts"
@@ -57,7 +58,8 @@ it("pods start together and find each other before they are ready", () => {
 it("a pod gets all the memory that it may use, and its heap has three quarters of that", () => {
   const [{ env, resources: { limits, requests } }] = find(StatefulSet, objectsWith([])).spec.template.spec.containers
   expect(requests.memory).toBe(limits.memory)
-  expect(env).toContainEqual({ name: "DENO_V8_FLAGS", value: `--max-old-space-size=${0.75 * limits.memory / 2 ** 20}` })
+  const { DENO_V8_FLAGS } = nodeVariables({ DENO_V8_FLAGS: `--max-old-space-size=${0.75 * limits.memory / 2 ** 20}` })
+  expect(env).toContainEqual({ name: "DENO_V8_FLAGS", value: DENO_V8_FLAGS })
 })
 
 it("pods become ready together on the first start, and later one by one, also with an empty volume or a new name", async () => {

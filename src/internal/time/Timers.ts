@@ -6,6 +6,7 @@
  */
 import { Context, type Option } from "effect"
 import { EventHeap } from "./EventHeap.ts"
+import { heapGrowth } from "./heapGrowth.ts"
 import { within } from "./timeLimit.ts"
 
 /** Starts one-shot timers; all delays are in milliseconds. */
@@ -18,6 +19,8 @@ export interface Timers {
   readonly clock?: () => number
   /** Stops a function that runs for too long. Virtual timers have it only on a node with time limits. */
   readonly within?: <A>(limitMs: number, run: () => A) => Option.Option<A>
+  /** The part of the free heap that the function has filled which `within` has just stopped. Virtual timers lack it. */
+  readonly heapGrowth?: () => number
   /** Calls back once the running code has ended. Virtual timers have it only on a node with time limits. */
   readonly soon?: (callback: () => void) => void
 }
@@ -65,6 +68,7 @@ const make = (): Timers => {
   return {
     clock: () => performance.now(),
     within,
+    heapGrowth,
     soon: (callback) => queueMicrotask(callback),
     after: (delayMs, callback) => {
       // NaN has no place in the order of the heap, and would block all other timers.

@@ -12,6 +12,7 @@ import { Option, Predicate, Result } from "effect"
 import { hasBuiltins } from "../builtin.ts"
 import { memoizeLast } from "../memoize.ts"
 import { markGlobals } from "../private/effect.ts"
+import { markHeap } from "./heapGrowth.ts"
 import { watch } from "./watchdog.ts"
 
 /** The stop comes this long after the limit. */
@@ -77,6 +78,8 @@ const attempt = <A>(limitMs: number, run: () => A): Option.Option<A> => {
 /** Returns the result of a function, or nothing if its time was up. Each call wakes a thread. In a web page there is no limit. */
 export const within = <A>(limitMs: number, run: () => A): Option.Option<A> => {
   if (!hasBuiltins) return Option.some(run())
-  const nearMs = performance.now() + limitMs - marginOf(limitMs)
+  const nowMs = performance.now()
+  markHeap(nowMs)
+  const nearMs = nowMs + limitMs - marginOf(limitMs)
   return underLimit(() => performance.now() >= nearMs, () => attempt(limitMs, run))
 }

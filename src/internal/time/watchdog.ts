@@ -22,9 +22,16 @@ import { makeCatchStop } from "../private/denoStops.ts"
  */
 const maxNaps = 50
 
+/**
+ * When V8 unrolls an inner loop, as that of `fill`, it may drop the outer loop's check for a stop. Node takes this flag at any
+ * time, and Deno only at its start: see `nodeVariables`.
+ */
+const keepLoopsStoppable = "--no-turboshaft-loop-unrolling"
+
 const nothing = () => {}
 
 const tools = once(() => {
+  builtin("node:v8").setFlagsFromString(keepLoopsStoppable)
   const { constants, createContext, Script } = builtin("node:vm")
   const script = new Script("run()")
   const context = createContext(constants.DONT_CONTEXTIFY)

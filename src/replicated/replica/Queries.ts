@@ -182,6 +182,8 @@ export class Queries {
       return reading
     }
     job.query = decodedAgain(job.query)
+    const ofMemory = turns.overruns.noteGrowth(job.runnable, limitMs, this.with.timers.heapGrowth?.())
+    if (ofMemory !== undefined) return this.stopped(job, limitMs, ofMemory)
     if (limitMs < turns.overruns.allowedMs(job.runnable)) return undefined
     return mayTryAgain && ms > limitMs + lateMs ? this.within(job, limitMs, false) : this.stopped(job, limitMs)
   }
@@ -233,9 +235,8 @@ export class Queries {
   }
 
   /** Its client has usually sent the query again already. */
-  private stopped({ query, runnable }: Job, allowedMs: number): Reading {
+  private stopped({ query, runnable }: Job, allowedMs: number, defect = defectAfter(allowedMs, runnable)): Reading {
     const { longReads, machine, turns: { overruns } } = this.with
-    const defect = defectAfter(allowedMs, runnable)
     const culprit = defect.hadFullLimit ? culpritOf(runnable) : undefined
     if (culprit !== undefined) overruns.add(runnable.procedure, culprit)
     longReads.ended(runnable, allowedMs, culprit)

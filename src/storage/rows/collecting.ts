@@ -6,7 +6,7 @@
  * @module
  */
 import { clearInterval, setInterval } from "node:timers"
-import { getHeapSpaceStatistics } from "node:v8"
+import { oldBytes } from "../../internal/time/heapGrowth.ts"
 
 const checkMs = 250
 
@@ -18,12 +18,6 @@ const isMiddling = (bytes: number): boolean => bytes > 192 * 2 ** 20 && bytes < 
 
 /** The claims grow in steps until one is enough. One that is far too large makes V8 collect in a single pause. */
 const [stepBytes, maxSteps] = [2 ** 27, 6]
-
-const oldBytes = (): number =>
-  getHeapSpaceStatistics().reduce(
-    (sum, { space_name, space_used_size }) => sum + (space_name.startsWith("new_") ? 0 : space_used_size),
-    0,
-  )
 
 const claim = (bytes: number): void => {
   try {

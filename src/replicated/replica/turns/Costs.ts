@@ -154,6 +154,11 @@ export class Costs {
     return this.procedures.get(procedure)?.slowActors.get(actor)?.stoppedMs ?? 0
   }
 
+  /** Forgets all runs. Each long one then begins with a brief try again. */
+  clear(): void {
+    this.procedures.clear()
+  }
+
   /** Notes a run that has ended after this time, or was stopped then. */
   note(run: Named, ms: number, hasEnded: boolean): void {
     let known = this.procedures.get(run.procedure)

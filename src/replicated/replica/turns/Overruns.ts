@@ -7,6 +7,8 @@
  *
  * A probation ends by itself, and the next one lasts twice as long.
  *
+ * A run that fills the heap quickly gets only the time that the heap allows, and overruns if it has not ended by then.
+ *
  * @module
  */
 import { Duration } from "effect"
@@ -36,6 +38,9 @@ const firstProbationMs = { ofActor: 300_000, ofProcedure: 60_000 }
 /** The longest probation. Overruns are forgotten when none has followed for so long after it. */
 const maxProbationMs = 3_600_000
 
+/** The part of the free heap for which a run gets time, and the part at which a stop counts as an overrun. */
+const heapShare = { allowed: 0.4, fatal: 0.25 }
+
 interface Probation {
   readonly overruns: number
   readonly untilMs: number
@@ -59,6 +64,16 @@ export const defectAfter = (allowedMs: number, { limitMs, procedure }: Runnable)
     }, because an earlier run of ${procedure} had used up its time limit of ` +
       `${inWords(limitMs)}; look for an endless loop, or give the procedure a longer TimeLimit`,
     false,
+  )
+
+/** The defect of a handler that was about to fill the heap. */
+const tooGreedy = (ms: number): Overrun =>
+  new Overrun(
+    `it was stopped after ${
+      inWords(Math.round(ms))
+    }, because it was filling the node's memory; look for an endless loop, or ` +
+      "do less in one run",
+    true,
   )
 
 /** Names what is put on probation if a run overruns. */
@@ -90,6 +105,8 @@ export class Overruns {
   private quarantinesEndMs: number | undefined
   private readonly ofActors = new Recent<Probation>(maxOverruns)
   private readonly ofProcedures = new Map<string, Probation>()
+  /** For the runs that were stopped lately, the time that the heap allows. */
+  private readonly byHeap = new Recent<{ readonly ms: number; readonly untilMs: number }>(maxOverruns)
   private readonly costs: Costs
   private readonly nowMs: () => number
 
@@ -100,6 +117,26 @@ export class Overruns {
 
   /** How long a run may take. */
   allowedMs(runnable: Runnable): number {
+    const byHeap = this.byHeap.isEmpty ? undefined : this.byHeap.get(`${runnable.procedure} ${runnable.actor}`)
+    return Math.min(
+      this.byRecordMs(runnable),
+      byHeap !== undefined && this.nowMs() < byHeap.untilMs ? byHeap.ms : Infinity,
+    )
+  }
+
+  /** Notes the part of the free heap that a run had filled when it was stopped. Returns a defect if it must not go further. */
+  noteGrowth({ actor, limitMs, procedure }: Runnable, ms: number, share = 0): Overrun | undefined {
+    const name = `${procedure} ${actor}`
+    const allowedMs = Math.ceil(ms * heapShare.allowed / share)
+    // A shorter run has shared its time limit with others.
+    if (ms < briefMs / 2) return undefined
+    if (share >= heapShare.fatal) return tooGreedy(ms)
+    if (allowedMs < limitMs) this.byHeap.set(name, { ms: allowedMs, untilMs: this.nowMs() + quarantineMs })
+    else this.byHeap.delete(name)
+    return undefined
+  }
+
+  private byRecordMs(runnable: Runnable): number {
     const { allowance, limitMs, procedure } = runnable
     if (allowance !== undefined) return allowance === "full" ? limitMs : Math.min(limitMs, shortMs)
     const ofProcedure = this.ofProcedures.size === 0 ? undefined : this.ofProcedures.get(procedure)

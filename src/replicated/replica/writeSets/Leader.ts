@@ -219,7 +219,8 @@ export class Leader {
     if (own === undefined) {
       this.overtaken()
       if (head.origin === origin) return
-      if (holdMs !== undefined) this.pause(holdMs)
+      // If no result comes, the run may have ended its node. Only a brief try shows whether it fills the heap.
+      if (holdMs !== undefined) this.pause(holdMs, () => turns.costs.clear())
       if (longRun !== undefined && hasReplayed()) turns.hear(longRun)
       return
     }
@@ -356,10 +357,11 @@ export class Leader {
 
   // Pauses.
 
-  private pause(ms: number): void {
+  private pause(ms: number, onExpiry?: () => void): void {
     this.resume()
     this.endPause = this.with.timers.after(ms, () => {
       this.endPause = undefined
+      onExpiry?.()
       this.wake()
     })
   }

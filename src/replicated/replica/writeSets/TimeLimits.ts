@@ -143,13 +143,18 @@ export class TimeLimits {
     }
     const { afterMs, canWait, runnable } = last
     const ms = limitMs - afterMs
+    const ofMemory = this.with.turns.overruns.noteGrowth(runnable, ms, this.with.timers.heapGrowth?.())
     const allowedMs = this.allowedMs(runnable)
     const isAlone = this.holdsLog || this.isPlanned(last, plan)
     this.with.turns.ran(runnable, ms, false)
     this.restAfter(last, plan)
+    if (ofMemory !== undefined) return this.overran(last, ms, ofMemory)
     // A first stop may be the fault of a busy machine.
     const isAtFault = ms >= nearly * allowedMs && (isAlone || allowedMs < runnable.limitMs)
-    if (isAtFault && !this.excuses(last.run, elapsedMs - limitMs)) return this.overran(last, allowedMs)
+    if (isAtFault && !this.excuses(last.run, elapsedMs - limitMs)) {
+      const defect = defectAfter(allowedMs, { ...runnable, limitMs: Math.min(runnable.limitMs, unlimitedHoldMs) })
+      return this.overran(last, allowedMs, defect)
+    }
     if (canWait && !isAlone && this.with.turns.isSlow(runnable)) return tryAgain
     if (canWait && ms >= longMs && !this.holdsLog) return tryAgain
     return this.need(Math.ceil(2 * afterMs) + allowedMs + slackMs)
@@ -167,8 +172,7 @@ export class TimeLimits {
     return tryAgain
   }
 
-  private overran({ run, runnable }: Timed, allowedMs: number): Spoiled {
-    const defect = defectAfter(allowedMs, { ...runnable, limitMs: Math.min(runnable.limitMs, unlimitedHoldMs) })
+  private overran({ run, runnable }: Timed, allowedMs: number, defect: Overrun): Spoiled {
     if (defect.hadFullLimit) {
       const culprit = culpritOf(runnable)
       this.with.turns.overruns.add(runnable.procedure, culprit)

@@ -1,0 +1,39 @@
+/**
+ * Measures how fast a function under a time limit fills the heap. An endless loop that keeps what it allocates would end its
+ * process long before its limit.
+ *
+ * @module
+ */
+import { builtin } from "../builtin.ts"
+
+/** A look at the heap costs more than a small batch, so one serves for this long. */
+const freshMs = 100
+
+/** The garbage of a stopped function may stay for so long. Its next try must not count that as the program's own. */
+const garbageMs = 30_000
+
+/** The bytes of the heap, apart from the young objects, which are mostly garbage. */
+export const oldBytes = (): number =>
+  builtin("node:v8").getHeapSpaceStatistics().reduce(
+    (sum, { space_name, space_used_size }) => sum + (space_name.startsWith("new_") ? 0 : space_used_size),
+    0,
+  )
+
+let beforeBytes = 0
+let lookedMs = -Infinity
+let stoppedMs = -Infinity
+
+/** Call it before a function begins. */
+export const markHeap = (nowMs: number): void => {
+  if (nowMs < lookedMs + freshMs) return
+  lookedMs = nowMs
+  beforeBytes = nowMs < stoppedMs + garbageMs ? Math.min(beforeBytes, oldBytes()) : oldBytes()
+}
+
+/** The part of the free heap that the function has filled which was just stopped. */
+export const heapGrowth = (): number => {
+  const nowMs = performance.now()
+  if (nowMs >= stoppedMs + garbageMs) stoppedMs = nowMs
+  const freeBytes = builtin("node:v8").getHeapStatistics().heap_size_limit - beforeBytes
+  return Math.max(0, oldBytes() - beforeBytes) / freeBytes
+}
