@@ -38,6 +38,7 @@ class Leader extends LeaderEvaluator {
       hasRows: () => false,
       nextRow: () => steps-- > 0 ? dueWork.rows.firstAt(this) : undefined,
       takes: () => true,
+      resumes: () => true,
       begin: () => {},
     })
     dueWork.isSuspended = true

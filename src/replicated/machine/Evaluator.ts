@@ -99,6 +99,8 @@ export interface Pace {
   nextRow(service: ServiceInstance, isNested: boolean): DueRow | undefined
   /** Whether the entry at this index may run. If not, the batch ends before it. */
   takes(index: number): boolean
+  /** Whether a call whose locks are free again may run in this batch. If not, it goes back to its node's queue. */
+  resumes(): boolean
   /** Called right before an outermost handler runs. */
   begin(run: Run): void
 }
@@ -125,6 +127,7 @@ export abstract class Evaluator extends MachineState {
       instanceOf: (name) => this.services.get(name),
       commit: (writes, as) => this.commitWrites(writes, as),
       call: (call) => this.callOnce(call, this.seed),
+      hasTime: () => this.pace?.resumes() !== false,
       runDue: (service) => this.runDue(service, this.seed),
     }, installed.transactions)
     this.transactions = this.scheduler.transactions

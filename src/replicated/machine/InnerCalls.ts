@@ -82,6 +82,11 @@ export class InnerCalls {
     return reach
   }
 
+  /** All services whose handlers can reach this one. */
+  callersOf(callee: ServiceInstance): ReadonlyArray<ServiceInstance> {
+    return [...this.services.values()].filter((caller) => this.reachOf(caller).includes(callee))
+  }
+
   /** The frame of an outermost handler. */
   frameOf(
     service: ServiceInstance,

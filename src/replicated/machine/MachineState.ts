@@ -60,7 +60,8 @@ export abstract class MachineState implements Timestamp {
   constructor(states: Iterable<readonly [Compiled, State]>, surroundings: Surroundings) {
     const machine: Machine = {
       commit: (results) => this.commit(results),
-      reachOf: (service) => this.inner.reachOf(service),
+      relatedTo: (service) => [...this.inner.reachOf(service), ...this.inner.callersOf(service)],
+      isLocked: (service, table, key) => this.transactions.locks.hasRow(service, table, key),
     }
     this.surroundings = surroundings
     this.context = new EntryContext(surroundings.telemetry)

@@ -61,13 +61,18 @@ export interface Call {
    * It is present only if the log holds results. Under PBFT and Mencius every replica runs old entries again.
    */
   readonly refuse?: ((why: string) => never) | undefined
+  /**
+   * Whether a transaction has locked the row with a key. `table` is a place such as "state.tasks". A handler that may take any
+   * row can search with `Table.unlocked`, and pass over those, as with SQL's SKIP LOCKED.
+   */
+  readonly isLocked?: ((table: string, key: Key) => boolean) | undefined
   /** Finds the Schemas that a handler needs to store its caller for a later call. */
   readonly providedSchemas?: (() => ProvidedByKey) | undefined
   /** Present if the cluster is one of several partitions. */
   readonly partition?: OwnPartition | undefined
 }
 
-/** The Schemas in the option `provided` of a service, and of all services that it can reach. Its own come first. */
+/** The Schemas in the option `provided` of a service, and of all services that it can reach or that can reach it. Its own win. */
 export type ProvidedByKey = ReadonlyMap<string, Schema.Codec<unknown, unknown>>
 
 /** A partition, which owns the buckets from `from` on, and below `to`. */

@@ -5,6 +5,7 @@
  */
 import { Cause, Exit, Option } from "effect"
 import { once } from "../../internal/memoize.ts"
+import type { Key } from "../../model/table/Key.ts"
 import type * as messages from "../wire/messages.ts"
 import { type Changes, makeTopicFinder, type TopicFinder } from "./Changes.ts"
 import type { ServiceDigests } from "./commands/Digest.ts"
@@ -53,8 +54,9 @@ export interface Surroundings extends Resources {
 /** What a service needs of its state machine. */
 export interface Machine {
   readonly commit: (results: ReadonlyArray<ServiceResult>) => void
-  /** The other services that its handlers can reach. */
-  readonly reachOf: (service: ServiceInstance) => ReadonlyArray<ServiceInstance>
+  /** The other services that its handlers can reach, and then those that can reach it. */
+  readonly relatedTo: (service: ServiceInstance) => ReadonlyArray<ServiceInstance>
+  readonly isLocked: (service: string, table: string, key: Key) => boolean
 }
 
 const isReading = "it is read-only, and returned another state or changes; return the state that it was given"
@@ -76,6 +78,7 @@ export class ServiceInstance {
   readonly providedSchemas: () => ProvidedByKey
   private readonly surroundings: Surroundings
   private readonly onResults: (results: ReadonlyArray<ServiceResult>) => void
+  private readonly isLocked: Call["isLocked"]
   private readonly slowState = new SlowStateDetector()
   private readonly hiddenTables = (): ReadonlyArray<string> => this.state.hiddenTables.map(({ name }) => name)
 
@@ -84,13 +87,14 @@ export class ServiceInstance {
     throw new Error(why)
   }
 
-  constructor(service: Compiled, state: State, surroundings: Surroundings, { commit, reachOf }: Machine) {
+  constructor(service: Compiled, state: State, surroundings: Surroundings, { commit, isLocked, relatedTo }: Machine) {
     this.service = service
     this.state = state
     this.surroundings = surroundings
     this.onResults = commit
+    this.isLocked = (table, key) => isLocked(service.name, table, key)
     this.providedSchemas = once(() =>
-      new Map([...reachOf(this).toReversed(), this].flatMap(({ service }) => [...service.provided.schemas]))
+      new Map([...relatedTo(this).toReversed(), this].flatMap(({ service }) => [...service.provided.schemas]))
     )
     this.topicFinder = makeTopicFinder(service, surroundings.onDefect)
     this.dueWork = new DueWork(service, {
@@ -209,6 +213,7 @@ export class ServiceInstance {
       isFull: context.isFull,
       hiddenTables: this.hiddenTables,
       refuse: context.isReplayed ? undefined : this.refuse,
+      isLocked: this.isLocked,
       providedSchemas: this.providedSchemas,
       partition: context.partition,
     }

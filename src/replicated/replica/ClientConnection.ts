@@ -24,6 +24,7 @@ import type { Connection } from "../wire/Connection.ts"
 import { payloadLength } from "../wire/frames.ts"
 import { isOfFeed } from "../wire/live.ts"
 import * as Members from "../wire/members.ts"
+import { deferred } from "../machine/transactions/Scheduler.ts"
 import * as messages from "../wire/messages.ts"
 import { isOfOperator } from "../wire/rows.ts"
 import * as Transactions from "../wire/transactions.ts"
@@ -213,7 +214,9 @@ export class ClientConnection implements Connection {
     this.with.queue.add(entry, length, (outcome) => {
       if (outcome._tag !== "Unknown" || entry._tag !== "Call") return respond(responseOf(outcome, id))
       // A call that waits for locks comes back as `Unknown`. A later batch brings its answer.
-      this.with.blocked.call(entry, outcome, (late) => respond(responseOf(late, id)), onParked)
+      const onLate = (late: Outcome) =>
+        late === deferred ? this.propose(id, entry, length, respond) : respond(responseOf(late, id))
+      this.with.blocked.call(entry, outcome, onLate, onParked)
     }, onParked)
   }
 

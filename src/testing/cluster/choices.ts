@@ -24,13 +24,15 @@ export interface Choices {
   readonly batch: Batch
   /** How many of them were taken. */
   entries: number
+  /** How many calls ran after they had waited for locks. */
+  resumed: number
   /** The order of the services in each sweep for due work. */
   readonly orders: Array<ReadonlyArray<string>>
   readonly rows: Array<ChosenRow>
 }
 
 /** The choices of a leader that has run nothing yet. */
-export const noChoices = (batch: Batch): Choices => ({ batch, entries: 0, orders: [], rows: [] })
+export const noChoices = (batch: Batch): Choices => ({ batch, entries: 0, resumed: 0, orders: [], rows: [] })
 
 const nameOf = ({ service }: ServiceInstance): string => service.name
 
@@ -54,6 +56,7 @@ export const recording = (pace: Pace, choices: Choices): Pace => {
       if (isTaken) choices.entries++
       return isTaken
     },
+    resumes: () => pace.resumes() && ++choices.resumed > 0,
     begin: (run) => {
       runs++
       pace.begin(run)
@@ -63,7 +66,7 @@ export const recording = (pace: Pace, choices: Choices): Pace => {
 
 /** A pace by which another machine makes the same choices. */
 export const following = (choices: Choices, machine: MachineState): Pace => {
-  const done = { sweeps: 0, rows: 0, runs: 0, entries: 0 }
+  const done = { sweeps: 0, rows: 0, runs: 0, entries: 0, resumed: 0 }
   const nextOf = (service: ServiceInstance) => {
     const next = choices.rows[done.rows]
     const isNow = next?.service === nameOf(service) && next.runs <= done.runs && next.entries <= done.entries
@@ -81,6 +84,7 @@ export const following = (choices: Choices, machine: MachineState): Pace => {
       done.entries = Math.min(index + 1, choices.entries)
       return index < choices.entries
     },
+    resumes: () => done.resumed++ < choices.resumed,
     begin: () => void done.runs++,
   }
 }

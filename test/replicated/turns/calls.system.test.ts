@@ -1,7 +1,7 @@
 import { expect, it } from "@effect/vitest"
 import { Clock, Duration, Effect, Exit, References, Schema, Stream } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
-import { Actor, ReadOnly, TimeLimit } from "@synod/synod"
+import { Actor, ReadOnly, TimeLimit, Transaction } from "@synod/synod"
 import { busyFor, TestCluster } from "@synod/synod/testing"
 
 const payload = { ms: Schema.Finite }
@@ -10,6 +10,7 @@ const Mill = Actor.make("Mill", {
   key: Schema.String,
   rpcs: RpcGroup.make(
     Rpc.make("Grind", { payload, success: Schema.Int }),
+    Rpc.make("Spread", { payload }),
     Rpc.make("Hurry", { payload }).annotate(TimeLimit, "100 millis"),
     Rpc.make("Weigh", { payload, success: Schema.Int }).annotate(ReadOnly, true),
   ),
@@ -23,6 +24,7 @@ const server = Actor.implement(Mill, {
   initial: 0,
   handlers: {
     Grind: ({ ms }, mill) => Effect.andThen(spend(ms), mill.update((sacks) => sacks + 1)),
+    Spread: (each) => Effect.forEach(Array(50).keys(), (n) => Mill.send(`${n}`).Grind(each), { discard: true }),
     Hurry: ({ ms }) => spend(ms),
     Weigh: ({ ms }, mill) => (weighings++, Effect.andThen(spend(ms), mill.state)),
   },
@@ -117,4 +119,29 @@ it.effect("a live query gets its answer within one run of another client's costl
       while (!seenMs.has(sacks)) yield* Effect.sleep(5)
       expect(seenMs.get(sacks)! - atMs).toBeLessThan(300)
     }
+  }).pipe(onCluster))
+
+it.effect("calls that have waited for a lock take turns when it is free, and each takes effect once", () =>
+  Effect.gen(function* () {
+    const { Grind, Weigh } = (yield* Mill.client)("locked")
+    yield* Effect.forkChild(Transaction.run(Effect.andThen(Grind({ ms: 0 }), Effect.sleep(1500))))
+    const calls = Effect.delay(Effect.replicateEffect(Grind({ ms: 20 }), 40, { concurrency: 40 }), 50)
+    expect(Math.max(...yield* waitsBeside(calls, 150))).toBeLessThan(120)
+    expect(yield* Weigh({ ms: 0 })).toBe(41)
+  }).pipe(onCluster))
+
+it.effect("an actor's slow call does not wait for the slow messages that it has sent", () =>
+  Effect.gen(function* () {
+    const { Grind, Spread } = (yield* Mill.client)("sender")
+    yield* Effect.all([Grind({ ms: 30 }), Spread({ ms: 100 }), Effect.sleep(500)])
+    const [took] = yield* Effect.timed(Grind({ ms: 30 }))
+    expect(Duration.toMillis(took)).toBeLessThan(400)
+  }).pipe(onCluster))
+
+it.effect("a call to a new actor does not wait for an earlier burst of its own client", () =>
+  Effect.gen(function* () {
+    const at = yield* Mill.client
+    yield* Effect.forkChild(Effect.forEach(Array(30).keys(), (n) => at(`${n}`).Grind({ ms: 100 }), { concurrency: 30 }))
+    const [took] = yield* Effect.delay(Effect.timed(at("new").Grind({ ms: 0 })), 500)
+    expect(Duration.toMillis(took)).toBeLessThan(400)
   }).pipe(onCluster))

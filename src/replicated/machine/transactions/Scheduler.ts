@@ -34,6 +34,8 @@ export interface Runner {
   readonly commit: (writes: UncommittedWrites, as: "asItIs" | "committed") => void
   /** Applies a call again, within its session. */
   readonly call: (call: Call) => Answer
+  /** Whether the batch has time for that. */
+  readonly hasTime: () => boolean
   readonly runDue: (service: ServiceInstance) => void
 }
 
@@ -48,6 +50,9 @@ const queueIsFull: Answer = { _tag: "Unavailable", why: "too many calls wait for
 
 /** The job has a place in the queue, so it may take effect later. */
 const waiting: Answer = { _tag: "Unknown", why: "it waits for the locks of a transaction (see synod transactions)" }
+
+/** The later answer to a call whose locks are free, but whose batch has no time left. It has had no effect. */
+export const deferred: Answer = { _tag: "Unknown", why: "it has waited for locks, and must be sent again" }
 
 /** Whether this is the first answer to a job that waits. */
 export const isWaiting = (answer: unknown): boolean => answer === waiting
@@ -124,7 +129,7 @@ export class Scheduler {
     if (job._tag === "Read") return void this.late.push([name, done])
     this.woken = waiter
     if (job._tag === "Call") {
-      const answer = this.runner.call(job)
+      const answer = job.transaction !== undefined || this.runner.hasTime() ? this.runner.call(job) : deferred
       if (answer !== waiting) this.late.push([name, answer])
     } else {
       const service = this.runner.instanceOf(job.name)

@@ -226,6 +226,13 @@ export class LockTable<C extends Claim> {
     return this.byMark.has(`Shared ${service}`)
   }
 
+  /** Whether a claim covers the row with a key. `place` is that of its table, as in "state.users". */
+  hasRow(service: string, place: string, key: Key): boolean {
+    if (!this.concerns(service)) return false
+    const table = JSON.stringify(place.split(".").slice(1))
+    return this.conflictsOf(new LockSet([{ _tag: "Write", service, table, key, indexed: [] }])).length > 0
+  }
+
   /** Enters a claim, or the part by which its lock set has grown. */
   add(claim: C, { marks }: LockSet = claim.lockSet): void {
     for (const mark of marks) {

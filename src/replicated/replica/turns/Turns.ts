@@ -188,10 +188,9 @@ export class Turns {
     if (run.ms >= deposingMs) this.wait(this.accounts.due, 2 * maxGivingWayMs)
   }
 
-  /** Queues for a turn. A burst shares one lane, by its sender or its cohort, so it does not keep other work waiting. */
+  /** Queues for a turn. */
   awaitTurn(ticket: Ticket): void {
-    const { runnable, runnable: { actor, cohort = actor, sender } } = ticket
-    this.tickets.push(sender ?? (this.costs.isKnownSlow(runnable) ? actor : String(cohort)), ticket)
+    this.tickets.push(this.laneOf(ticket.runnable), ticket)
     if (this.cancelOffer === undefined) this.offerAfter(0)
   }
 
@@ -205,6 +204,16 @@ export class Turns {
     this.tickets.clear()
     this.cancelOffer?.()
     this.cancelOffer = undefined
+  }
+
+  /**
+   * A burst shares one lane, so it does not keep other work waiting. An actor that is only suspected of being slow may be
+   * quick. So it shares a lane only with the suspects that have come since the last slow run.
+   */
+  private laneOf(runnable: Runnable): string {
+    const { actor, cohort, isDue, sender } = runnable
+    if (sender !== undefined) return `from ${sender}`
+    return this.costs.isKnownSlow(runnable) ? actor : `${isDue ? "due" : cohort} after ${this.slow.endMs}`
   }
 
   private waitMs(account: Account): number {

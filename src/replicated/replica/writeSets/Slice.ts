@@ -53,6 +53,7 @@ export class Slice implements Pace {
   private current: keyof Slice["usedMs"] = "calls"
   private running: Timed | undefined
   private hadSlowRun = false
+  private resumed = 0
   private readonly beganMs: number
   private lapMs: number
   /** The request and the rows that were chosen last. The rows of other services may come between a choice and its run. */
@@ -109,6 +110,12 @@ export class Slice implements Pace {
     if (this.hadSlowRun && (index > 0 || this.runs.at(-1)?.canWait === true)) return false
     prefetcher?.before(batch.entries, index)
     return true
+  }
+
+  /** The first one always may, so that a stream of transactions cannot starve them. */
+  resumes(): boolean {
+    this.lap("calls")
+    return this.resumed++ === 0 || (!this.hadSlowRun && this.usedMs.calls < sliceMs)
   }
 
   begin(run: Run): void {
