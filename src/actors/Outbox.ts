@@ -197,9 +197,16 @@ export const recheckMsOf = ({ number }: Entry, nowMs: number): number =>
 export const isBuilt = (outbox: Outbox, index: "jobNames" | "jobStates" | Account): boolean =>
   open(outbox).isBuilt(index)
 
+/** Finds the last entry of a lane, but locks only the gap after it. So a running job can renew its lease during a transaction. */
+export const lastBeforeGap = (outbox: Outbox, draft: Draft): Entry | undefined => {
+  const last = lastOf(Table.unlocked(outbox), draft)
+  open(outbox).consulted({ ...laneOf(draft), gt: last && keyOf(last) })
+  return last
+}
+
 /** Adds an entry at the end of its lane. */
-export const append = (outbox: Outbox, draft: Draft, nowMs: number): Outbox => {
-  const last = lastOf(outbox, draft)
+export const append = (outbox: Outbox, draft: Draft, nowMs: number, findLast: typeof lastOf = lastOf): Outbox => {
+  const last = findLast(outbox, draft)
   const number = Math.max(last === undefined ? 0 : last.number + 1, 1000 * Math.floor(nowMs))
   const isDue = last === undefined && (draft.kind === "message" || draft.kind === "job")
   return Table.set(outbox, { ...draft, number, dueMs: isDue ? nowMs + throttleOf(draft) : null })

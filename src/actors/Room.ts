@@ -114,7 +114,7 @@ export class Room {
   /** The entry as it is to be stored, or why this run cannot send it. */
   admit(draft: Outbox.Draft, place: Place): Result.Result<Outbox.Draft, string> {
     const { handled } = this
-    if (this.mindsLanes && Outbox.isLaneFull(place.outbox, draft)) {
+    if (this.mindsLanes && Outbox.isLaneFull(Table.unlocked(place.outbox), draft)) {
       return Result.fail(`${limits.maxLaneLength} of its ${draft.kind}s wait already for ${draft.lane}`)
     }
     if ((this.sent += Outbox.weightOf(draft)) > limits.maxRunWeight) {

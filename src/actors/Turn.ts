@@ -293,7 +293,8 @@ export class Turn implements Running {
   private append(draft: Outbox.Draft, isLater = false): Effect.Effect<void> {
     return Effect.map(Clock.currentTimeMillis, (nowMs) => {
       this.checkWrite()
-      this.setOutbox(Outbox.append(this.outbox, this.admit(draft, isLater), nowMs))
+      const findLast = draft.kind === "job" && !isReplayed(this.info) ? Outbox.lastBeforeGap : Outbox.lastOf
+      this.setOutbox(Outbox.append(this.outbox, this.admit(draft, isLater), nowMs, findLast))
     })
   }
 

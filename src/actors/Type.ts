@@ -162,7 +162,7 @@ export class Type {
 
   /** The caller that an entry keeps, as JSON. `hasMiddleware` says whether the entry's procedure has any. */
   encodeCaller(context: Context.Context<never>, hasMiddleware: boolean, call: Call): string | undefined {
-    if (!isReplayed(call)) return StoredCallers.encode(schemasOf(call), context)
+    if (!isReplayed(call)) return StoredCallers.encode(schemasOf(call), context) ?? (hasMiddleware ? "{}" : undefined)
     return hasMiddleware ? JSON.stringify(this.provided.encode(context)) : undefined
   }
 

@@ -36,7 +36,12 @@ export function* backOff(
 /** Lists an entry whose handler was stopped. One that has had its whole time limit must not cost others that again. */
 export function* stopped(outbox: Outbox.Outbox, entry: Outbox.Entry, stop: Stop, now: Now): Program<Outbox.Outbox> {
   const earlier = entry.fault?.allowance === "short" ? entry.fault : undefined
-  const listed = yield* backOff(outbox, entry, earlier?.error ?? stop.message, now)
+  const listed = yield* backOff(
+    outbox,
+    entry,
+    earlier?.error ?? `${stop.message}, and then run "synod messages retry"`,
+    now,
+  )
   if (!stop.hadFullLimit && earlier === undefined) return listed
   return Table.modify(listed, Outbox.keyOf(entry), (faulty) => allowing(faulty, "short"))
 }

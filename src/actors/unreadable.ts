@@ -18,7 +18,7 @@ import { type Entry, isJob } from "./Outbox.ts"
 import * as StoredCallers from "./StoredCallers.ts"
 
 /** Why a codec refuses this JSON; `undefined` if it does not. */
-export const faultIn = (codec: JsonCodec<unknown>, json: string): string | undefined => {
+export const faultIn = (codec: Pick<JsonCodec<unknown>, "decode">, json: string): string | undefined => {
   const decoded = codec.decode(JSON.parse(json))
   if (Exit.isSuccess(decoded)) return undefined
   return `its payload does not match the Schema: ${messageOf(Cause.squash(decoded.cause))}`
@@ -54,14 +54,21 @@ const faultOf = ({ actors, jobs }: Receivers, entry: Entry): string | undefined 
 }
 
 /** Only its handler gets the caller of an entry, so that of a job matters only if its result is awaited. */
-const faultOfCaller = (schemas: ProvidedByKey, { isAwaited, provided }: Entry): string | undefined =>
-  provided === undefined || isAwaited === false ? undefined : StoredCallers.faultIn(schemas, provided)
+const faultOfCaller = ({ actors }: Receivers, schemas: ProvidedByKey, entry: Entry): string | undefined => {
+  const { isAwaited, procedure, provided, service } = entry
+  if (provided !== undefined) return isAwaited === false ? undefined : StoredCallers.faultIn(schemas, provided)
+  const rpc = isJob(entry) ? undefined : actors.get(service)?.get(procedure)
+  if (rpc === undefined || propsOf(rpc).middlewares.size === 0 || schemas.size === 0) return undefined
+  return "it has no caller, but its procedure now has middleware; add that procedure to its group after the middleware"
+}
 
 /** One sentence for each procedure and job with such entries. It leaves out those that have failed or died already. */
 export const describeAll = (receivers: Receivers, schemas: ProvidedByKey, system: Channels): Iterable<string> => {
   const found = new Map<string, { readonly fault: string; readonly noun: string; readonly to: string; count: number }>()
   for (const entry of Iterable.appendAll(system.outbox, messagesIn(system))) {
-    const fault = entry.fault === undefined ? faultOf(receivers, entry) ?? faultOfCaller(schemas, entry) : undefined
+    const fault = entry.fault === undefined
+      ? faultOf(receivers, entry) ?? faultOfCaller(receivers, schemas, entry)
+      : undefined
     if (fault === undefined) continue
     const noun = entry.kind === "scheduled" ? "message" : entry.kind
     const to = noun === "job" ? `of ${entry.procedure}` : `for ${entry.service}.${entry.procedure}`

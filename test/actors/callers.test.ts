@@ -10,7 +10,7 @@ import * as Outbox from "../../src/actors/Outbox.ts"
 import * as StoredCallers from "../../src/actors/StoredCallers.ts"
 import type { State } from "../../src/actors/Type.ts"
 import { compile } from "../../src/replicated/machine/Procedure.ts"
-import { defectOf, inCluster } from "./fixture.ts"
+import { defectOf, hall, Inbox, inbox, inCluster, Room, room, script, textsOf } from "./fixture.ts"
 
 type User = { readonly name: string; readonly role?: string }
 class Caller extends Context.Service<Caller, User>()("Caller") {}
@@ -129,5 +129,22 @@ it("preflight reads the callers of waiting messages, also of those on their way 
     [...compile(log(Named)).preflight!({ ...state, system }, new Map(Object.entries(schemas)))].join()
   expect([check({ Caller: Named }), check({ Caller: WithDefault }), check({})]).toEqual(["", "", ""])
   expect(check({ Caller: WithRole })).toMatch(/^2 waiting messages for Log.Note .*its stored caller/)
+  const { provided: _, ...anonymous } = { ...entry, procedure: "Relay", payload: '{"key":null,"payload":null}' }
+  system.outbox = Outbox.append(system.outbox, anonymous, 0)
+  expect(check({ Caller: Named })).toContain("it has no caller, but its procedure now has middleware")
   expect(check({ User: Named })).toContain('this version provides "User" instead')
 })
+
+const Front = Actor.make("Front", { rpcs: RpcGroup.make(Rpc.make("Start")) })
+const tellTenant = script(() => Effect.flatMap(Tenant, (text) => Inbox.send("ann").Put({ text })))
+const setTimer = script((room) => room.timer("soon", { after: 10 }).Run(tellTenant))
+const front = Actor.implement(Front, {
+  uses: [Room],
+  provided: { Tenant: Schema.String },
+  handlers: { Start: () => Effect.provideService(Room.send(hall).Run(setTimer), Tenant, "acme") },
+})
+
+inCluster("a type that lists no Schemas passes on the caller of its sender", function* () {
+  yield* (yield* Front.client)().Start()
+  expect(yield* Effect.delay(textsOf("ann"), 500)).toEqual(["acme"])
+}, { services: [front, room(), inbox()] })

@@ -16,7 +16,7 @@ import type { Runner } from "./Runner.ts"
 
 /** How long a feed rests after a claim in vain. It doubles each time, until the feed has news. */
 const minRestMs = 50
-const maxRestMs = 5000
+const maxRestMs = 1000
 
 /** A worker with slow attempts waits up to this long before a claim, so that workers with fewer of them get their share. */
 const maxCourtesyMs = 20

@@ -67,6 +67,8 @@ export const Progress = Schema.Struct({
   losses: Schema.Natural,
   /** Only a suspect has it: for how long its next attempt must have a process to itself. See `Trials.ts`. */
   aloneMs: Schema.optionalKey(Schema.Natural),
+  /** How often the lease of a suspect's last attempt was renewed, which tells at what age it was lost. */
+  renewals: Schema.optionalKey(Schema.Natural),
   /** Why the latest attempt failed. */
   error: Schema.optionalKey(Schema.String),
   history: Schema.optionalKey(History),

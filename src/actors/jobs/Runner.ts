@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Cause, Duration, Effect, Exit, type Fiber, FiberSet, Option, Result, Schedule, type Scope } from "effect"
+import { Cause, Duration, Effect, Exit, Fiber, FiberSet, Option, Result, Schedule, type Scope } from "effect"
 import { messageOf } from "../../internal/messageOf.ts"
 import type { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import { toMs } from "../../services/stores/rows.ts"
@@ -28,8 +28,32 @@ const noEffect = 'its "run" returned no Effect; write it without async, and wrap
 
 const expired = "an attempt was interrupted, because its worker could not renew its lease"
 
-const reasonOf = (cause: Cause.Cause<unknown>): string =>
-  shortened(Cause.prettyErrors(cause).map(({ message, name }) => message || name).join("; "))
+/** An attempt may take as long to stop as it may run, or this long. */
+const minStopTime = Duration.seconds(10)
+
+const unstoppable =
+  "an attempt cannot be interrupted, and is left running; look for an uninterruptible Effect that hangs"
+
+/** Waits only so long for an effect to stop. One that hangs would keep its place among the workers for ever. */
+const abandonedAfter =
+  (duration: Duration.Duration) => <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
+    Effect.acquireUseRelease(
+      Effect.forkDetach(Effect.interruptible(effect), { startImmediately: true }),
+      Fiber.join,
+      (fiber) =>
+        fiber.pollUnsafe() !== undefined
+          ? Effect.void
+          : Effect.timeoutOrElse(Effect.interruptible(Fiber.interrupt(fiber)), {
+            duration,
+            orElse: () => Effect.logError(unstoppable),
+          }),
+    )
+
+/** The error of `Effect.tryPromise` says nothing without its cause. */
+const textOf = ({ cause, message, name }: Error): string =>
+  name === "UnknownError" && cause !== undefined ? `${message}: ${messageOf(cause)}` : message || name
+
+const reasonOf = (cause: Cause.Cause<unknown>): string => shortened(Cause.prettyErrors(cause).map(textOf).join("; "))
 
 /** How an attempt has ended. A retry comes with its running Schedule. */
 type Conclusion =
@@ -105,6 +129,7 @@ export class Runner {
       return Effect.isEffect(running) ? running : Effect.die(new Error(noEffect))
     }).pipe(
       Effect.scoped,
+      abandonedAfter(Duration.max(timeout, minStopTime)),
       Effect.timeoutOrElse({ duration: timeout, orElse: () => Effect.fail(new Cause.TimeoutError(tooLong())) }),
       Effect.provideService(Schedule.CurrentMetadata, this.retries.metadataOf(id, history)),
       Effect.exit,

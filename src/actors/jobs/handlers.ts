@@ -8,7 +8,7 @@ import type { Call, Handlers, Program } from "../../replicated/ReplicatedService
 import { freshId } from "../../services/Leases.ts"
 import { queueOf } from "../../services/stores/queue/ofActors.ts"
 import { countFailure } from "../../services/stores/queue/service.ts"
-import { type Now, nowOf } from "../Now.ts"
+import { nowOf } from "../Now.ts"
 import * as Outbox from "../Outbox.ts"
 import { type State, type System, type Type, withSystem } from "../Type.ts"
 import * as Legacy from "./legacy.ts"
@@ -22,6 +22,9 @@ type Outbox = Outbox.Outbox
 
 const partitionOf = ({ partition }: Call): number => partition?.number ?? 0
 
+const isFreeIn = ({ isLocked }: Call) => (job: Outbox.Job): boolean =>
+  isLocked?.("state.system.outbox", Outbox.keyOf(job)) !== true
+
 /** Handles a job that is due. */
 export function* onDue(type: Type, system: System, job: Outbox.Job, call: Call): Program<Outbox> {
   const now = yield* nowOf(call)
@@ -32,11 +35,12 @@ export function* onDue(type: Type, system: System, job: Outbox.Job, call: Call):
 }
 
 /** A pause ends at a date. Its entry is due by the service's time, which is late after all nodes were down. */
-function* endPauses(type: Type, before: Outbox, job: string, now: Now): Program<Outbox> {
+function* endPauses(type: Type, before: Outbox, job: string, call: Call): Program<Outbox> {
+  const now = yield* nowOf(call)
   let outbox = before
   for (let count = 0; count < maxJobsPerCall; count++) {
     const paused = firstIn(outbox, job, "paused")
-    if (paused === undefined || paused.progress.sinceMs > now.dateMs) break
+    if (paused === undefined || paused.progress.sinceMs > now.dateMs || !isFreeIn(call)(paused)) break
     outbox = yield* Lifecycle.makeReady(type, outbox, paused, now)
   }
   return outbox
@@ -55,18 +59,24 @@ function* beginAttempt(outbox: Outbox, job: Lifecycle.Begun, { node, wants }: Cl
   const lease = { ticket, partition: partitionOf(call), node, renewals: 0, isAlone: wants === "suspect alone" }
   const running = Lifecycle.leased(Lifecycle.changed(job, { attempts: attempts + 1 }), lease, yield* nowOf(call))
   const held = { entry: Outbox.keyOf(job), id, ticket }
-  const claimed: Claimed = { held, attempt: attempts + 1, payload, history, hasNext: Outbox.hasNext(outbox, job) }
+  const claimed: Claimed = {
+    held,
+    attempt: attempts + 1,
+    payload,
+    history,
+    hasNext: Outbox.hasNext(Table.unlocked(outbox), job),
+  }
   return { outbox: Table.set(outbox, running), claimed }
 }
 
 function* claim(type: Type, before: Outbox, asked: Claim, call: Call) {
-  let outbox = yield* endPauses(type, before, asked.job, yield* nowOf(call))
+  let outbox = yield* endPauses(type, before, asked.job, call)
   let { after } = asked
   let length = 0
   const room = roomFor(outbox, asked, call)
   const jobs: Array<Claimed> = []
   for (let turns = 0; turns < maxJobsPerCall && jobs.length < room; turns++) {
-    const job = nextIn(outbox, asked.job, asked.wants === "ready" ? "ready" : "suspect", after)
+    const job = nextIn(outbox, asked.job, asked.wants === "ready" ? "ready" : "suspect", after, isFreeIn(call))
     if (job === undefined || (jobs.length > 0 && length + job.payload.length > fullClaimLength)) break
     after = job.actor
     if (!type.isOwned(job, call.partition)) continue

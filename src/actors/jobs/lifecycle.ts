@@ -8,6 +8,7 @@
  */
 import { Iterable, Option } from "effect"
 import { invariant, violated } from "../../internal/invariant.ts"
+import { ofText } from "../../model/hash.ts"
 import * as Table from "../../model/Table.ts"
 import type { Program } from "../../replicated/ReplicatedService.ts"
 import { queueOf } from "../../services/stores/queue/ofActors.ts"
@@ -17,11 +18,12 @@ import { backOff, warn } from "../faults.ts"
 import type { Now } from "../Now.ts"
 import * as Outbox from "../Outbox.ts"
 import type { Type } from "../Type.ts"
-import { faultOfJob } from "../unreadable.ts"
+import { faultIn, faultOfJob } from "../unreadable.ts"
 import { failure, failureOfSize, shortened } from "./failures.ts"
 import * as limits from "./limits.ts"
 import type { Outcome } from "./procedures.ts"
 import { type Ending, type Lease, leaseOf, type Progress, type Stage } from "./Progress.ts"
+import { works } from "./Work.ts"
 
 type Outbox = Outbox.Outbox
 type Job = Outbox.Job
@@ -118,7 +120,9 @@ export const runningLeaseOf = ({ progress: { stage } }: Begun, ticket: string): 
   stage._tag === "Running" && stage.lease.ticket === ticket ? stage.lease : undefined
 
 export const renewed = (job: Begun, lease: Lease, isAlone: boolean, partition: number, now: Now): Begun => {
-  const next = { ...within(lease, partition), renewals: lease.renewals + 1, isAlone: lease.isAlone && isAlone }
+  // An acquittal comes between two regular renewals, and says nothing of the attempt's age.
+  const renewals = isAlone ? lease.renewals + 1 : lease.renewals
+  const next = { ...within(lease, partition), renewals, isAlone: lease.isAlone && isAlone }
   return leased(readable(job), next, now)
 }
 
@@ -128,18 +132,33 @@ const aloneMsOf = ({ renewals }: Lease): number => {
   return lastedMs > limits.maxAloneMs ? 0 : lastedMs
 }
 
+/**
+ * Jobs that were lost together begin again at different times, so only the one at fault is lost at the same age once more. They
+ * lose their leases one after the other, so the number of leases that are left tells them apart.
+ */
+const staggerMsOf = ({ contract, jobs }: Type, outbox: Outbox): number => {
+  const leasesOf = (job: string) =>
+    Table.count(Table.unlocked(outbox), { index: "jobStates", prefix: [queueOf(job), "running"] })
+  const leases = Outbox.isBuilt(outbox, "jobStates") ? jobs.keys().reduce((sum, job) => sum + leasesOf(job), 0) : 0
+  return (Math.abs(ofText(contract.name)) % 4 + leases) % limits.staggerSteps * limits.staggerMs
+}
+
 function* lose(type: Type, outbox: Outbox, job: Begun, lease: Lease, now: Now): Program<Outbox> {
   const losses = job.progress.losses + 1
   const error =
     `attempt ${job.progress.attempts} was lost: its process ended, stood still, or could not reach the cluster`
   yield* countLostLease(queueOf(job.procedure))
-  if (losses >= (lease.isAlone ? limits.maxLosses : limits.maxSharedLosses)) {
+  const isAtSameAge = job.progress.aloneMs === 0 && job.progress.renewals === lease.renewals
+  if (losses >= (lease.isAlone || isAtSameAge ? limits.maxLosses : limits.maxSharedLosses)) {
     const ending = failure(`the job was lost ${losses} times, so it may be what ends its process; ${error}`, "Lost")
     return yield* end(type, outbox, changed(job, { losses }), ending, now)
   }
   yield* warn(job, `will run again, because ${error}`)
-  const suspicion = losses >= limits.maxLosses - 1 && { aloneMs: aloneMsOf(lease) }
-  return yield* makeReady(type, outbox, changed(job, { losses, error, ...suspicion }), now)
+  if (losses < limits.maxLosses - 1) return yield* makeReady(type, outbox, changed(job, { losses, error }), now)
+  const aloneMs = aloneMsOf(lease)
+  const suspect = changed(job, { losses, error, aloneMs, renewals: lease.renewals })
+  const pauseMs = aloneMs > 0 ? 0 : staggerMsOf(type, outbox)
+  return yield* pause(type, outbox, suspect, now.dateMs + pauseMs, now)
 }
 
 /** Takes the outcome of the attempt that holds the lease. */
@@ -172,11 +191,23 @@ export function* end(type: Type, before: Outbox, job: Job, ending: Ending | null
   const outbox = Outbox.remove(before, job, now.nowMs)
   if (ending === null) return outbox
   if (job.isAwaited === true || type.awaited.has(job.procedure)) {
-    return Outbox.append(outbox, resultOf(job, ending), now.nowMs)
+    const result = resultOf(job, ending)
+    const fault = now.isReplayed ? undefined : faultOfResult(type, job, ending)
+    if (fault === undefined) return Outbox.append(outbox, result, now.nowMs)
+    // In its lane, it would hold up the results of all later jobs.
+    yield* warn(job, `has ended, and its result is set aside: ${fault}`)
+    return Outbox.park(outbox, { ...result, number: 0, dueMs: null }, fault, now.nowMs)
   }
   if (ending.error === null) return outbox
   yield* warn(job, `has failed: ${ending.error}`)
   return Outbox.park(outbox, isBegun(job) ? moved(job, { _tag: "Failed" }, now) : job, ending.error, now.nowMs)
+}
+
+/** A worker sends a text in place of a result that its own Schema refuses. One of another version may have another Schema. */
+const faultOfResult = ({ jobs }: Type, { procedure }: Job, { result }: Ending): string | undefined => {
+  const worker = jobs.get(procedure)
+  const work = worker && works.get(worker.offer)
+  return result.startsWith('"') ? String(JSON.parse(result)) : work && faultIn(work.results(), result)
 }
 
 const resultOf = (

@@ -15,7 +15,11 @@ export const maxLosses = 3
 export const maxSharedLosses = 10
 
 /** The longest time for which a suspect keeps other jobs out of its process. */
-export const maxAloneMs = 60_000
+export const maxAloneMs = 12_000
+
+/** Suspects that would need longer begin so far apart instead, at one of so many times. */
+export const staggerMs = 4000
+export const staggerSteps = 30
 
 /** The longest wait before a job that could not be read is looked at again. */
 export const maxStuckMs = 10_000

@@ -2,24 +2,49 @@
  * Catches the errors that escape from an attempt: a promise that it forgets to await, or a throw in one of its callbacks. They would
  * end the process. The host's asynchronous context says which attempt has caused one, and all other errors take their usual way.
  *
+ * A promise has the context in which it fails, which may be that of a connection pool. So while attempts run, and for a while
+ * afterwards, an unhandled rejection without a known cause is only logged.
+ *
  * @module
  */
-import { Cause, type Context, Deferred, Effect, Fiber, type Scope } from "effect"
+import { Cause, Clock, Context, Deferred, Effect, Fiber, type Scope } from "effect"
 import { builtin } from "../../internal/builtin.ts"
 import { once } from "../../internal/memoize.ts"
+import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 
 type Blame = (error: unknown) => void
 
 const current = once(() => new (builtin("node:async_hooks").AsyncLocalStorage)<Blame | undefined>())
 
+/** How long after its end an attempt may still be the cause of a rejection. */
+const afterwardsMs = 60_000
+
+/** The attempts of this process: how many run, and the latest to begin or end. */
+let running = 0
+let latest: { readonly isRecent: () => boolean; readonly log: Blame } | undefined
+
 /** A listener for uncaught exceptions would keep all of them from ending the process. So there is one only for an attempt's. */
-const monitor = (error: unknown): void => {
-  const blame = current().getStore()
+const monitor = (error: unknown, origin: string): void => {
+  const mayBeOfJob = origin === "unhandledRejection" && (running > 0 || latest?.isRecent() === true)
+  const blame = current().getStore() ?? (mayBeOfJob ? latest?.log : undefined)
   if (blame === undefined) return
   builtin("node:process").once("uncaughtException", () => {})
   blame(error)
 }
+
+const unattributed = "a promise has failed, and nobody awaits it; it may belong to a job, so the process goes on"
+
+const count = (change: number): Effect.Effect<void> =>
+  Effect.map(Effect.context<never>(), (context) => {
+    const clock = Context.get(context, Clock.Clock)
+    const untilMs = monotonicMs(clock) + afterwardsMs
+    running += change
+    latest = {
+      isRecent: () => monotonicMs(clock) < untilMs,
+      log: (error) => Effect.runForkWith(context)(Effect.logError(unattributed, Cause.die(error))),
+    }
+  })
 
 type Callback = (this: unknown, ...args: ReadonlyArray<unknown>) => unknown
 
@@ -70,7 +95,7 @@ export const catchStrays: Effect.Effect<unknown, never, Scope.Scope> = Effect.ac
     Effect.sync(() => {
       if (--own.count > 0) return
       own.stop()
-      listening = undefined
+      listening = latest = undefined
     }),
 )
 
@@ -103,5 +128,6 @@ export const containing = <A, E, R>(attempt: Effect.Effect<A, E, R>): Effect.Eff
       Effect.runForkWith(context)(Effect.logError(problem, Cause.die(error)))
       Deferred.doneUnsafe(escaped, Effect.die(error))
     }
-    return Effect.raceFirst(blaming(blame, withBlamelessClient(attempt)), Deferred.await(escaped))
+    const contained = Effect.raceFirst(blaming(blame, withBlamelessClient(attempt)), Deferred.await(escaped))
+    return Effect.acquireUseRelease(count(1), () => contained, () => count(-1))
   })

@@ -2,6 +2,8 @@
  * Decides which job a worker gets next. Actors take turns in the order of their keys, and one with fewer running attempts goes
  * first. So the backlog of one actor makes another wait only until some attempt ends.
  *
+ * Nothing here takes a lock, so a transaction holds up only the jobs that it has touched.
+ *
  * @module
  */
 import { Option } from "effect"
@@ -23,7 +25,13 @@ const begunIn = (found: Option.Option<Entry>): Begun | undefined => {
 
 /** The first job in a line, of an actor above a given one. */
 export const firstIn = (outbox: Outbox, job: string, line: Line, after?: string): Begun | undefined =>
-  begunIn(Table.first(outbox, { index, prefix: [job, line], gt: after === undefined ? undefined : [job, line, after] }))
+  begunIn(
+    Table.first(Table.unlocked(outbox), {
+      index,
+      prefix: [job, line],
+      gt: after === undefined ? undefined : [job, line, after],
+    }),
+  )
 
 /** The first job of each actor in a line, once round from an actor on. */
 function* round(outbox: Outbox, job: string, line: Line, after: string): Generator<Begun> {
@@ -38,10 +46,16 @@ function* round(outbox: Outbox, job: string, line: Line, after: string): Generat
 }
 
 /** The job whose turn it is. The search ends at the first actor that has none running, which is soon. */
-export const nextIn = (outbox: Outbox, job: string, line: Line, after: string): Begun | undefined => {
+export const nextIn = (
+  outbox: Outbox,
+  job: string,
+  line: Line,
+  after: string,
+  isFree: (job: Begun) => boolean,
+): Begun | undefined => {
   let best: { readonly next: Begun; readonly running: number } | undefined
-  for (const next of round(outbox, job, line, after).take(maxJobsPerCall)) {
-    const running = Table.count(outbox, { index, prefix: [job, "running", next.actor] })
+  for (const next of round(outbox, job, line, after).take(maxJobsPerCall).filter(isFree)) {
+    const running = Table.count(Table.unlocked(outbox), { index, prefix: [job, "running", next.actor] })
     if (running === 0) return next
     if (best === undefined || running < best.running) best = { next, running }
   }
@@ -49,7 +63,8 @@ export const nextIn = (outbox: Outbox, job: string, line: Line, after: string): 
 }
 
 /** It needs no time, so a live query of it runs again only when a job changes. */
-export const demandOf = (outbox: Outbox, job: string, partition: number): Demand => {
+export const demandOf = (observed: Outbox, job: string, partition: number): Demand => {
+  const outbox = Table.unlocked(observed)
   const latest = Table.first(outbox, { index: "jobStates", prefix: [queueOf(job), "running"], reverse: true })
   const lease = leaseOf(begunIn(latest)?.progress)
   return {

@@ -82,3 +82,23 @@ inCluster("a pause ends at its date, although all nodes were down meanwhile", fu
   yield* Effect.sleep("3 seconds")
   expect(yield* textsOf("ann")).toEqual(["a: done"])
 }, { services: reporting(paused.job) })
+
+const hanging = probe((text) => text === "hangs" ? Effect.uninterruptible(Effect.never) : Effect.void, {
+  concurrency: 1,
+  timeout: "1 second",
+  retry: Schedule.recurs(0),
+})
+inCluster("an attempt that cannot be interrupted fails all the same, and frees its place", function* () {
+  yield* hanging.enqueue(["hangs", "next"], { orderBy: 1 })
+  yield* Effect.sleep("12 seconds")
+  expect(yield* textsOf("ann")).toEqual([expect.stringContaining("hangs: an attempt took over 1s"), "next: done"])
+}, { services: reporting(hanging.job) })
+
+const late = probe((text) => text === "bad" ? Effect.delay(crash, "20 seconds") : Effect.sleep("30 seconds"))
+const lateProgram = reporting(untaken(late.job))
+inCluster("long jobs that were lost together run side by side again, and only the bad one is given up", function* () {
+  yield* late.enqueue(["bad", ..."cdefghij"])
+  yield* supervise(lateProgram[0])
+  yield* Effect.sleep("260 seconds")
+  expect((yield* textsOf("ann")).toSorted()).toEqual(["bad: Lost", ...Array.from("cdefghij", (it) => `${it}: done`)])
+}, { services: lateProgram })

@@ -1,5 +1,6 @@
 /** A program whose job has the bugs that a test names. */
 import { createReadStream } from "node:fs"
+import { setInterval } from "node:timers"
 import { Effect, Result, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { Actor, Job } from "@synod/synod"
@@ -10,8 +11,12 @@ const fail = (text: string) => {
   throw new Error(text)
 }
 
+/** A pool fails its promises in a context of its own. */
+const pooled: Array<(error: Error) => void> = []
+
 const bugs: Record<string, (text: string) => unknown> = {
   promise: (text) => void Promise.resolve(text).then(fail),
+  pool: () => void new Promise((_, reject) => pooled.push(reject)),
   timeout: (text) => setTimeout(fail, 1, text),
   immediate: (text) => setImmediate(fail, text),
   event: (text) => createReadStream(`/no/such/${text}`),
@@ -39,5 +44,6 @@ const boss = Actor.implement(Boss, {
 if (import.meta.main) {
   // An error that has nothing to do with any job.
   process.on("SIGUSR2", () => setTimeout(fail, 1, "unrelated"))
+  setInterval(() => pooled.pop()?.(new Error("the pool has closed")), 50).unref()
   main({ services: [boss] })
 }

@@ -106,13 +106,16 @@ const careless = Job.make("Careless", {
   run: (isAsync) => isAsync ? Promise.resolve(1) as never : Effect.succeed(0.5),
 })
 
-inCluster("an async worker fails once, and a success that its Schema refuses is no failure", function* () {
+inCluster("an async worker fails once, and a success that its Schema refuses is set aside", function* () {
   yield* run(() =>
-    Effect.forEach([true, false], (isAsync) => careless.enqueue(isAsync, { orderBy: 1 }), { discard: true })
+    Effect.forEach([false, true], (isAsync) => careless.enqueue(isAsync, { orderBy: 1 }), { discard: true })
   )
   yield* Effect.sleep("2 seconds")
   expect(yield* textsOf("ann")).toEqual([expect.stringContaining("without async")])
-  expect(yield* entries).toMatchObject([{ payload: expect.stringContaining("result does not match"), fault: {} }])
+  expect(yield* entries).toMatchObject([{
+    kind: "failed",
+    fault: { error: expect.stringContaining("result does not match") },
+  }])
 }, reporting(careless))
 
 const discarded = hook()

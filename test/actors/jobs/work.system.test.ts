@@ -25,6 +25,8 @@ it("an error that escapes from an attempt ends its job, and any other still ends
     await give(bug)
     await node.printed(new RegExp(`${bug}: .*${bug}`))
   }
+  await give("pool")
+  await node.printed(/it may belong to a job/)
   await give("waits")
   await node.printed(/attempt 1 at waits/)
   expect(await node.stop("SIGUSR2")).toBe(1)

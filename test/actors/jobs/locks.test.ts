@@ -1,0 +1,33 @@
+/** A transaction holds up only the jobs that it has changed. */
+import { expect } from "@effect/vitest"
+import { Effect } from "effect"
+import { Transaction } from "@synod/synod"
+import { hall, inCluster, run, textsOf } from "../fixture.ts"
+import { probe, reporting, startProcess, untaken } from "./fixture.ts"
+
+const keptOpen = <E, R>(calls: Effect.Effect<unknown, E, R>) =>
+  Transaction.run(Effect.andThen(calls, Effect.sleep("16 seconds")), { timeout: "30 seconds" })
+
+const waiting = probe(() => Effect.void)
+const program = reporting(untaken(waiting.job))
+inCluster("a worker passes over a job that an open transaction cancels", function* () {
+  yield* Effect.andThen(waiting.enqueue(["locked"]), Effect.sleep(100))
+  yield* Effect.forkChild(keptOpen(run(() => waiting.job.cancel("locked"))))
+  yield* Effect.delay(waiting.enqueue(["free"], {}, { ...hall, name: "yard" }), 100)
+  yield* startProcess("worker", program[0])
+  expect(yield* Effect.delay(textsOf("ann"), 500)).toEqual(["free: done"])
+}, { services: program })
+
+const running = probe((text) => Effect.sleep(text === "long" ? "17 seconds" : 0))
+inCluster("a running job keeps its lease while a transaction enqueues behind it", function* () {
+  yield* Effect.andThen(running.enqueue(["long"], { orderBy: 1 }), Effect.sleep(100))
+  yield* Effect.andThen(keptOpen(running.enqueue(["next"], { orderBy: 1 })), Effect.sleep("2 seconds"))
+  expect(running.events).toEqual(["begin long 1", "end long 1", "begin next 1", "end next 1"])
+}, { services: reporting(running.job) })
+
+const ending = probe((text) => Effect.sleep(text === "short" ? 500 : 0))
+inCluster("a job that a transaction enqueues runs, although the one before it has ended meanwhile", function* () {
+  yield* Effect.andThen(ending.enqueue(["short"], { orderBy: 1 }), Effect.sleep(100))
+  yield* Transaction.run(Effect.andThen(ending.enqueue(["next"], { orderBy: 1 }), Effect.sleep("1 second")))
+  expect(yield* Effect.delay(textsOf("ann"), 500)).toEqual(["short: done", "next: done"])
+}, { services: reporting(ending.job) })
