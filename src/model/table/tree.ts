@@ -57,10 +57,22 @@ interface Node<K, V = unknown> {
   readonly size: () => number
 }
 
+/** The position of the first key that passes a test, by bisection. */
+const firstThat = <K>(keys: ReadonlyArray<K>, passes: (key: K) => boolean): number => {
+  let low = 0
+  for (let high = keys.length; low < high;) {
+    const middle = (low + high) >> 1
+    const key = keys[middle]
+    if (key === undefined || passes(key)) high = middle
+    else low = middle + 1
+  }
+  return low
+}
+
 /** How many keys come before the first one that passes a test. All later keys must pass it too. */
 const rank = <K>(node: Node<K>, passes: (key: K) => boolean): number => {
-  const first = node.keys.findIndex(passes)
-  if (first === -1) return node.size()
+  const first = firstThat(node.keys, passes)
+  if (first === node.keys.length) return node.size()
   if (node.children === undefined) return first
   return node.children.slice(0, first + 1).reduce(
     (sum, child, at) => sum + (at < first ? child.size() : rank(child, passes)),

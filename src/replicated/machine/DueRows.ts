@@ -139,6 +139,7 @@ export class DueRow {
   isLeftIn(state: unknown, before: unknown, timestamp: Timestamp): boolean {
     const [rows, oldRows] = [partAt(state, this.table.path), partAt(before, this.table.path)]
     if (!hasDueRows(rows) || !hasDueRows(oldRows)) return false
+    if (!rows.has(this.key)) return false
     return oldRows.definition.dueIndexes.every((name) => {
       const [atMs, nextMs] = [oldRows, rows].map((table) =>
         table.has(this.key) ? table.definition.index(name).keyOf(table.get(this.key)) : undefined
@@ -204,11 +205,14 @@ export class DueRows {
     return this.rowsOf(table)?.rows.get(key)?.keyIn(index) === atMs
   }
 
-  /** The row that follows one in its index. */
-  after({ index, position, table }: DueRow): DueRow | undefined {
+  /** The rows that follow one in its index, up to another. */
+  *after({ index, position: after, table }: DueRow, last: DueRow): Generator<DueRow> {
     const rows = this.rowsOf(table)
-    const next = rows && firstIn(rows, index, position)
-    return next && new DueRow(table, index, next)
+    if (rows === undefined || !rows.isBuilt(index)) return
+    for (const { indexKey, key } of rows.rows.contents.entries(spanOf({ index, after }))) {
+      if (isAfter([indexKey, key], last.position)) return
+      yield new DueRow(table, index, [indexKey, key])
+    }
   }
 
   /** Goes on behind a row whose handler has died, or waits for a lock. Rows that take turns may come in any order. */

@@ -103,6 +103,8 @@ export interface Pace {
   resumes(): boolean
   /** Called right before an outermost handler runs. */
   begin(run: Run): void
+  /** Called after the last one, before the write set is made. */
+  finish?(): void
 }
 
 /** The part of evaluating that is the same under all rules. */
@@ -165,6 +167,7 @@ export abstract class Evaluator extends MachineState {
       answers.push(this.answer(entry, head.seed))
       scheduler.wake()
     }
+    pace?.finish?.()
     const { clients, ordinal, published } = this
     this.pace = undefined
     this.clients = []

@@ -55,27 +55,21 @@ const add = (shapes: Shapes, known: Known): void => {
   else if (similar.length < maxSimilarShapes) similar.push(known)
 }
 
-const tagOf = (object: Properties, first: string | undefined): string | null =>
-  first === "_tag" && typeof object._tag === "string" ? object._tag : null
+const tagOf = (firstName: string | undefined, value: unknown): string | null =>
+  firstName === "_tag" && typeof value === "string" ? value : null
 
-const hasShape = (object: Properties, { names, tag }: Known): boolean => {
-  let at = tag === null ? 0 : -1
-  for (const name in object) {
-    if (at < 0 ? name !== "_tag" || object[name] !== tag : name !== names[at] || object[name] === undefined) {
-      return false
-    }
-    at++
+/** An object is given by two arrays. A `for…in` would need none, but in some processes V8 takes five times as long for it. */
+const hasShape = (keys: ReadonlyArray<string>, values: ReadonlyArray<unknown>, { names, tag }: Known): boolean => {
+  const first = tag === null ? 0 : 1
+  if (keys.length !== first + names.length || (tag !== null && tag !== tagOf(keys[0], values[0]))) return false
+  for (let at = first; at < keys.length; at++) {
+    if (keys[at] !== names[at - first] || values[at] === undefined) return false
   }
-  return at === names.length
+  return true
 }
 
-const find = (shapes: Shapes, object: Properties): Known | undefined => {
-  let first: string | undefined
-  for (first in object) break
-  const similar = shapes.get(tagOf(object, first) ?? first)
-  if (similar !== undefined) { for (const known of similar) if (hasShape(object, known)) return known }
-  return undefined
-}
+const find = (shapes: Shapes, keys: ReadonlyArray<string>, values: ReadonlyArray<unknown>): Known | undefined =>
+  shapes.get(tagOf(keys[0], values[0]) ?? keys[0])?.find((known) => hasShape(keys, values, known))
 
 /** A hash of a few units from both ends of a string, and from its middle. */
 const sketchOf = (text: string): number => {
@@ -142,21 +136,21 @@ class Writer {
 
   private writeObject(object: Properties): void {
     const likely = this.successors[this.last]
-    const known = likely && hasShape(object, likely) ? likely : find(this.usual, object) ?? find(this.own, object)
+    const keys = Object.keys(object)
+    const values = Object.values(object)
+    const known = likely && hasShape(keys, values, likely)
+      ? likely
+      : find(this.usual, keys, values) ?? find(this.own, keys, values)
     if (known === undefined) return this.writeWithShape(object)
     this.successors[this.last] = known
     this.last = -known.code
     this.tokens.push(known.code)
-    let isTag = known.tag !== null
-    for (const name in object) {
-      if (!isTag) this.write(object[name])
-      isTag = false
-    }
+    for (let at = known.tag === null ? 0 : 1; at < values.length; at++) this.write(values[at])
   }
 
   private writeWithShape(object: Properties): void {
     const all = Object.keys(object).filter((name) => object[name] !== undefined)
-    const tag = tagOf(object, all[0])
+    const tag = tagOf(all[0], object._tag)
     const names = tag === null ? all : all.slice(1)
     add(this.own, { code: codeOf(shaped, this.count++), tag, names })
     this.tokens.push(codeOf(other, newShape + names.length), tag)

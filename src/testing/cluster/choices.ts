@@ -57,6 +57,7 @@ export const recording = (pace: Pace, choices: Choices): Pace => {
       return isTaken
     },
     resumes: () => pace.resumes() && ++choices.resumed > 0,
+    finish: () => pace.finish?.(),
     begin: (run) => {
       runs++
       pace.begin(run)

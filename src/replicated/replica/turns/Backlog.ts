@@ -4,10 +4,10 @@
  *
  * @module
  */
-import type { Runnable } from "../../machine/Runnable.ts"
+import { bookkeeping, type Runnable } from "../../machine/Runnable.ts"
 import { lightMs } from "./Costs.ts"
 import { FairQueue, type Lane } from "./FairQueue.ts"
-import { sliceMs, type Turns } from "./Turns.ts"
+import { batchSliceMs, type Turns } from "./Turns.ts"
 
 /** The most lanes that one look sets aside. */
 const maxSetAside = 256
@@ -18,6 +18,8 @@ const unknownMs = lightMs / 4
 /** An item of a backlog. */
 export interface Item {
   readonly runnable: Runnable
+  /** How many light runs like that one it makes in one turn. Default: 1. */
+  readonly runs?: number
   /** Called when its lane is set aside, perhaps not for the first time. */
   readonly onSetAside?: (() => void) | undefined
 }
@@ -47,7 +49,10 @@ export class Backlog<A extends Item> {
     this.queue = new FairQueue({
       // A light run must not wait for a crowd of heavier ones, even within its procedure.
       procedureOf: ({ runnable: { procedure } }, costMs) => costMs < lightMs ? procedure : `heavy ${procedure}`,
-      costOf: ({ runnable }) => dependencies.turns.costs.of(runnable) || (runnable.procedure === "" ? 0 : unknownMs),
+      costOf: ({ runnable, runs = 1 }) => {
+        const ms = dependencies.turns.costs.of(runnable) || (runnable === bookkeeping ? 0 : unknownMs)
+        return ms < lightMs ? runs * ms : ms
+      },
     })
   }
 
@@ -97,19 +102,17 @@ export class Backlog<A extends Item> {
   /** Takes quick items that are expected to fill a slice, for as long as `fits` accepts them. It gets their position too. */
   takeSlice(fits: (item: A, at: number) => boolean): Array<A> {
     const { arrived, queue, with: { isBlocked, isSlow, turns: { costs } } } = this
-    let expectedMs = 0
-    const isTaken = (item: A, at: number) => {
-      if (at === 0) expectedMs = 0
-      if (expectedMs >= sliceMs || !fits(item, at)) return false
-      expectedMs += costs.of(item.runnable)
-      return true
-    }
-    if (queue.size === 0 && arrived.every((item, at) => !isBlocked?.(item) && !isSlow(item) && isTaken(item, at))) {
+    // Their slice ends by time anyway, and the rest then comes back.
+    if (queue.size === 0 && arrived.every((item, at) => !isBlocked?.(item) && !isSlow(item) && fits(item, at))) {
       this.arrived = []
       return arrived
     }
     const taken: Array<A> = []
-    for (let lane; (lane = this.nextLane()) && isTaken(lane.first.item, taken.length);) taken.push(queue.shift(lane))
+    for (let expectedMs = 0, lane; expectedMs < batchSliceMs && (lane = this.nextLane());) {
+      if (!fits(lane.first.item, taken.length)) break
+      expectedMs += costs.of(lane.first.item.runnable)
+      taken.push(queue.shift(lane))
+    }
     return taken
   }
 

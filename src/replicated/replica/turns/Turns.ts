@@ -21,19 +21,22 @@ import { briefMs, Overruns } from "./Overruns.ts"
 /** How long a class runs before the others have a turn. */
 export const sliceMs = 10
 
+/** The same for calls and due rows. Each of their slices is a batch, which costs every node a write to disk. */
+export const batchSliceMs = 20
+
 /** The rest after a slice. Without one, a node would hardly look at its sockets. */
 export const restMs = 2
 
 /** The part of the time that a class gets while others are active, after it has run for `burstMs` at full speed. */
 const shares = {
-  calls: { share: 1, burstMs: Infinity },
-  reads: { share: 1, burstMs: Infinity },
+  calls: { share: 1, burstMs: Infinity, sliceMs: batchSliceMs },
+  reads: { share: 1, burstMs: Infinity, sliceMs },
   /** Messages, timers, and the other due rows. */
-  due: { share: 1 / 2, burstMs: 15 },
+  due: { share: 1, burstMs: Infinity, sliceMs: batchSliceMs },
   /** Of live queries. A round that rests would be overtaken by writes, and sending its answers takes time too. */
-  reruns: { share: 1 / 5, burstMs: 250 },
+  reruns: { share: 1 / 5, burstMs: 250, sliceMs },
   /** Migrations, indexes and splits. */
-  upkeep: { share: 1 / 2, burstMs: 0 },
+  upkeep: { share: 1 / 2, burstMs: 0, sliceMs },
 } as const
 
 export type Class = keyof typeof shares
@@ -145,7 +148,7 @@ export class Turns {
   /** Notes the time that a class has just used, apart from slow runs. */
   used(name: Class, ms: number): void {
     this.accounts[name].charge(ms, this.nowMs())
-    if (ms >= sliceMs) this.rest(name)
+    if (ms >= shares[name].sliceMs) this.rest(name)
   }
 
   /** Runs a slice of a class, and notes its time. */

@@ -13,13 +13,14 @@ import { Result } from "effect"
 import { knobs } from "../../../internal/knobs.ts"
 import { textOf } from "../../../model/table/Key.ts"
 import { defaultTimeLimitMs } from "../../machine/annotations.ts"
-import { type DueRow, isAfter } from "../../machine/DueRows.ts"
+import type { DueRow } from "../../machine/DueRows.ts"
 import { DueScan } from "../../machine/DueScan.ts"
 import type { LeaderEvaluator } from "../../machine/LeaderEvaluator.ts"
 import { type Runnable, shortened } from "../../machine/Runnable.ts"
 import type { DueCall } from "../../machine/Service.ts"
 import type { ServiceInstance } from "../../machine/ServiceInstance.ts"
 import { Backlog } from "../turns/Backlog.ts"
+import { lightMs } from "../turns/Costs.ts"
 import { nameOfRun } from "../turns/Overruns.ts"
 import type { Ticket, Turns } from "../turns/Turns.ts"
 
@@ -33,6 +34,15 @@ export interface Chosen {
 interface Stretch extends Chosen {
   readonly lane: string
   last: DueRow
+  runs?: number
+}
+
+/** A lane runs up to so many light rows in one turn. A turn for each would cost nearly as much as their handlers. */
+const rowsPerTurn = 16
+
+/** The rest of a stretch that has the turn: its next rows, and the one at which its following turn begins. */
+interface Turn extends Pick<Stretch, "lane" | "last"> {
+  readonly rows: Array<DueRow>
 }
 
 /** So many owners' rows are counted before the count begins again. */
@@ -50,6 +60,7 @@ export class Agenda {
   private readonly waiting: Backlog<Stretch>
   /** The row that was chosen last, and those that have been skipped since. */
   private latest: Stretch | undefined
+  private turn: Turn | undefined
   private skipped: Array<Stretch> = []
   private readonly counts = new Map<string, number>()
   /** They wait here until the time limit of the batch is over. */
@@ -88,7 +99,10 @@ export class Agenda {
   /** Takes that row, unless it has gone meanwhile. Call it outside the time limit. */
   takeSlow(): Chosen | undefined {
     const stretch = this.waiting.takeSlow()
-    return stretch && this.isDue(this.latest = this.firstOf(stretch)) ? this.latest : undefined
+    if (stretch === undefined) return undefined
+    this.latest = this.firstOf(stretch)
+    this.endTurn()
+    return this.isDue(this.latest) ? this.latest : undefined
   }
 
   /** The next quick row. It looks for further ones until `hasLookedEnough`. */
@@ -102,12 +116,14 @@ export class Agenda {
       if (chosen === undefined || !(this.isSlow(chosen) || (this.isBehind && this.hasOwners))) return chosen
       scans = this.scans = this.beginLanes(chosen)
     }
-    if (!this.waiting.isReady || this.hasSeenAll || !hasLookedEnough()) this.look(scans, hasLookedEnough)
+    const mayLook = this.turn === undefined && (!this.waiting.isReady || this.hasSeenAll || !hasLookedEnough())
+    if (mayLook) this.look(scans, hasLookedEnough)
     return this.latest = this.nextInLanes()
   }
 
   /** Ends a batch, outside its time limit. */
   settle(isCut: boolean): void {
+    this.endTurn()
     if (this.service.dueWork.isSuspended || this.scans?.some((scan) => scan.isAheadOf(this.evaluator))) this.close()
     if (this.scans !== undefined) this.catchUp(this.scans)
     this.isBehind = isCut || this.hasRows
@@ -136,7 +152,7 @@ export class Agenda {
   }
 
   private leaveLanes(): void {
-    this.scans = this.latest = undefined
+    this.scans = this.latest = this.turn = undefined
     this.hasSeenAll = true
     this.isBehind = false
     this.skipped = []
@@ -148,7 +164,11 @@ export class Agenda {
     const { latest, waiting } = this
     this.latest = undefined
     if (latest?.row.isSkipped) this.skipped.push(latest)
-    else if (latest !== undefined && this.isDue(latest)) waiting.unshift([latest])
+    else if (latest !== undefined && this.isDue(latest)) {
+      this.endTurn()
+      waiting.unshift([latest])
+    }
+    if (this.turn !== undefined) return
     if (waiting.size === 0 && this.hasSeenAll) return this.leaveLanes()
     if (this.rows.skipped === undefined && this.skipped.length > 0) {
       for (const { row } of this.skipped) row.isSkipped = false
@@ -166,8 +186,10 @@ export class Agenda {
       let count = 0
       for (const row of waiting.size < knobs.maxAgendaRows ? scan.advance(evaluator) : []) {
         const lane = this.laneOf(row)
-        if (open?.lane === lane) open.last = row
-        else waiting.push(open = this.stretchOf(row, lane))
+        if (open?.lane === lane) {
+          open.last = row
+          open.runs = Math.min((open.runs ?? 1) + 1, rowsPerTurn)
+        } else waiting.push(open = this.stretchOf(row, lane))
         if (++count % knobs.rowsPerLook !== 0 || !hasLookedEnough()) continue
         this.hasSeenAll = false
         break
@@ -176,25 +198,51 @@ export class Agenda {
   }
 
   private nextInLanes(): Stretch | undefined {
-    for (let passed = 0, stretch; passed < knobs.rowsPerLook && (stretch = this.waiting.takeNext()); passed++) {
-      const first = this.firstOf(stretch)
+    for (
+      let passed = 0, first;
+      passed < knobs.rowsPerLook && (first = this.nextInTurn() ?? this.beginTurn());
+      passed++
+    ) {
       if (!this.isDue(first)) continue
       if (!this.isSlow(first)) return first
+      this.endTurn()
       // The other rows of its sender go on meanwhile.
       this.waiting.push({ ...first, lane: first.runnable.actor })
     }
     return undefined
   }
 
-  /** Splits off the first row of a stretch that was just taken, and puts the others back. */
+  private beginTurn(): Stretch | undefined {
+    const stretch = this.waiting.takeNext()
+    return stretch && this.firstOf(stretch)
+  }
+
+  /** Splits off the first row of a stretch that was just taken. The others keep the turn. */
   private firstOf(stretch: Stretch): Stretch {
-    const { lane, last, row } = stretch
+    const { lane, last, row, runnable } = stretch
     if (last === row) return stretch
-    const next = this.rows.after(row)
-    if (next !== undefined && !isAfter(next.position, last.position)) {
-      this.waiting.unshift([{ ...this.stretchOf(next, lane), last }])
-    }
-    return { ...stretch, last: row }
+    this.turn = { lane, last, rows: this.rows.after(row, last).take(this.isLight(stretch) ? rowsPerTurn : 1).toArray() }
+    return { row, runnable, lane, last: row }
+  }
+
+  private nextInTurn(): Stretch | undefined {
+    const { turn } = this
+    if (turn === undefined) return undefined
+    const [row, following] = turn.rows
+    const next = row && following && this.stretchOf(row, turn.lane)
+    if (next === undefined || !this.isLight(next)) return void this.endTurn()
+    turn.rows.shift()
+    if (turn.rows.length === 1) this.endTurn()
+    return next
+  }
+
+  /** Puts the rest of the stretch back. */
+  private endTurn(): void {
+    const { turn } = this
+    const row = turn?.rows[0]
+    this.turn = undefined
+    if (turn === undefined || row === undefined) return
+    this.waiting.unshift([{ ...this.stretchOf(row, turn.lane), last: turn.last, runs: rowsPerTurn }])
   }
 
   private stretchOf(row: DueRow, lane: string): Stretch {
@@ -220,6 +268,10 @@ export class Agenda {
   private isDue({ row }: Chosen): boolean {
     const { dateMs, nowMs } = this.evaluator
     return row.atMs <= (row.index === "due" ? nowMs : dateMs ?? nowMs) && this.rows.has(row)
+  }
+
+  private isLight({ runnable }: Chosen): boolean {
+    return this.turns.costs.of(runnable) < lightMs && !this.turns.isSlow(runnable)
   }
 
   /** A row in quarantine is quick, since its handler does not run. */

@@ -15,7 +15,7 @@ import type { ServiceInstance } from "../../machine/ServiceInstance.ts"
 import type { Draft, Request } from "../RequestQueue.ts"
 import { slowMs } from "../turns/Costs.ts"
 import { nameOfRun } from "../turns/Overruns.ts"
-import { sliceMs, type Turns } from "../turns/Turns.ts"
+import { batchSliceMs, type Turns } from "../turns/Turns.ts"
 import type { Chosen } from "./Agenda.ts"
 import type { Agendas, Located } from "./Agendas.ts"
 
@@ -80,7 +80,7 @@ export class Slice implements Pace {
 
   /** Whether due rows have used up their slice. */
   get isFullOfRows(): boolean {
-    return this.usedMs.due >= sliceMs
+    return this.usedMs.due >= batchSliceMs
   }
 
   order(services: ReadonlyArray<ServiceInstance>): ReadonlyArray<ServiceInstance> {
@@ -105,7 +105,7 @@ export class Slice implements Pace {
     const { draft: { batch, requests }, with: { agendas, prefetcher } } = this
     const request = this.request = requests[index] ?? violated("a batch has more entries than requests")
     this.lap("calls")
-    if ((index > 0 && this.usedMs.calls >= sliceMs) || agendas.holdUp(request.entry)) return false
+    if ((index > 0 && this.usedMs.calls >= batchSliceMs) || agendas.holdUp(request.entry)) return false
     // Whoever has waited for a slow run must not wait for a second one.
     if (this.hadSlowRun && (index > 0 || this.runs.at(-1)?.canWait === true)) return false
     prefetcher?.before(batch.entries, index)
@@ -115,7 +115,7 @@ export class Slice implements Pace {
   /** The first one always may, so that a stream of transactions cannot starve them. */
   resumes(): boolean {
     this.lap("calls")
-    return this.resumed++ === 0 || (!this.hadSlowRun && this.usedMs.calls < sliceMs)
+    return this.resumed++ === 0 || (!this.hadSlowRun && this.usedMs.calls < batchSliceMs)
   }
 
   begin(run: Run): void {
@@ -135,6 +135,11 @@ export class Slice implements Pace {
     this.runs.push(this.running)
   }
 
+  finish(): void {
+    // The write set of many runs must not count against the last one.
+    if (this.runs.length > 1) this.lap(this.current)
+  }
+
   /** Call it once the batch is evaluated. Tells the scheduler what it has used. */
   end(): void {
     this.lap("calls")
@@ -143,7 +148,7 @@ export class Slice implements Pace {
       if (turns.overruns.defectOf(run, nameOfRun) === undefined) turns.ran(runnable, ms)
     }
     if (this.draft.requests.length > 0) turns.used("calls", calls)
-    if (this.rows.size > 0 || due >= sliceMs / 2) turns.used("due", due)
+    if (this.rows.size > 0 || due >= batchSliceMs / 2) turns.used("due", due)
     agendas.settle(this.cut)
   }
 
@@ -166,7 +171,7 @@ export class Slice implements Pace {
 
   private readonly hasLookedEnough = (): boolean => {
     this.lap("due")
-    return this.usedMs.due >= sliceMs / 2
+    return this.usedMs.due >= batchSliceMs / 2
   }
 
   /** Ends the run that is under way. The time from now on belongs to this class. */
