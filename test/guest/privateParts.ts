@@ -24,6 +24,7 @@ import { PersistedQueue } from "effect/persistence"
 import { Rpc, RpcClient, RpcMiddleware } from "effect/rpc"
 import { keepsSuspensions, releaseSuspensions } from "../../src/internal/private/deno.ts"
 import { makeCatchStop } from "../../src/internal/private/denoStops.ts"
+import { wrapTimers } from "../../src/internal/private/denoTimers.ts"
 import * as Private from "../../src/internal/private/effect.ts"
 import { within } from "../../src/internal/time/timeLimit.ts"
 import { nameOf } from "../../src/model/storable/collections.ts"
@@ -207,6 +208,12 @@ export const privateParts: Record<string, () => unknown> = {
       hasGoneOn = true
     })
     assert(hasGoneOn)
+  },
+  "Deno: the callbacks of timers": async () => {
+    const undos = wrapTimers((callback) => () => callback("wrapped"))
+    const fired = [new Promise((resolve) => setTimeout(resolve)), new Promise((resolve) => setImmediate(resolve))]
+    for (const undo of undos) undo()
+    assert((await Promise.all(fired)).every((value) => value === "wrapped"))
   },
   "Deno: the variables of the asynchronous context": async () => {
     assert(keepsSuspensions)

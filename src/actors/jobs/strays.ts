@@ -10,6 +10,7 @@
 import { Cause, Clock, Context, Deferred, Effect, Fiber, type Scope } from "effect"
 import { builtin } from "../../internal/builtin.ts"
 import { once } from "../../internal/memoize.ts"
+import { type Callback, wrapTimers } from "../../internal/private/denoTimers.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 
@@ -46,35 +47,37 @@ const count = (change: number): Effect.Effect<void> =>
     }
   })
 
-type Callback = (this: unknown, ...args: ReadonlyArray<unknown>) => unknown
-
-const guardingTimer: ProxyHandler<Callback> = {
-  apply: (start, self, args) => {
-    const [callback, ...rest] = args
-    const blame = current().getStore()
-    if (blame === undefined || typeof callback !== "function") return Reflect.apply(start, self, args)
-    const guarded: Callback = function (...given) {
-      try {
-        return Reflect.apply(callback, this, given)
-      } catch (error) {
-        blame(error)
-      }
+/** Deno leaves the context of a timer before it reports what that has thrown. */
+const guarded = (callback: Callback): Callback => {
+  const blame = current().getStore()
+  if (blame === undefined) return callback
+  return function (...given) {
+    try {
+      return Reflect.apply(callback, this, given)
+    } catch (error) {
+      blame(error)
     }
-    return Reflect.apply(start, self, [guarded, ...rest])
-  },
+  }
 }
 
-/** Deno leaves the context of a timer before it reports what that has thrown. Returns a function that undoes this. */
-const guardTimer = (name: "setImmediate" | "setInterval" | "setTimeout"): () => void => {
-  const original = globalThis[name]
-  const guarded = new Proxy(original as Callback, guardingTimer)
-  Reflect.set(globalThis, name, guarded)
-  return () => void (Reflect.get(globalThis, name) === guarded && Reflect.set(globalThis, name, original))
+/** Deno calls the listeners of `AbortSignal.timeout` in no context, so an attempt's signal gets a plain timer. Returns a function that undoes this. */
+const guardSignals = (): () => void => {
+  const original = AbortSignal.timeout
+  const timeout = AbortSignal.timeout = (ms) => {
+    if (current().getStore() === undefined || !(ms >= 0 && ms < 2 ** 31)) return original.call(AbortSignal, ms)
+    const controller = new AbortController()
+    const abort = () => controller.abort(new DOMException("The operation was aborted due to timeout", "TimeoutError"))
+    builtin("node:timers").setTimeout(abort, ms).unref()
+    return controller.signal
+  }
+  return () => {
+    if (AbortSignal.timeout === timeout) AbortSignal.timeout = original
+  }
 }
 
 const listen = (): () => void => {
   const process = builtin("node:process").on("uncaughtExceptionMonitor", monitor)
-  const timers = "Deno" in globalThis ? (["setImmediate", "setInterval", "setTimeout"] as const).map(guardTimer) : []
+  const timers = "Deno" in globalThis ? [...wrapTimers(guarded), guardSignals()] : []
   return () => {
     process.off("uncaughtExceptionMonitor", monitor)
     for (const undo of timers) undo()
@@ -106,7 +109,9 @@ const blaming = <A, E, R>(blame: Blame | undefined, effect: Effect.Effect<A, E, 
       Effect.sync(() => current().run(blame, () => Effect.runForkWith(context)(effect)))
     ),
     Fiber.join,
-    Fiber.interrupt,
+    // An interruption calls the listeners of the fiber's signals.
+    (fiber) =>
+      Effect.andThen(Effect.sync(() => current().run(blame, () => fiber.interruptUnsafe())), Fiber.await(fiber)),
   )
 
 /** A call may run the code of a whole node, whose errors are not the attempt's. */

@@ -1,6 +1,6 @@
 /** A program whose job has the bugs that a test names. */
 import { createReadStream } from "node:fs"
-import { setInterval } from "node:timers"
+import { setInterval, setTimeout as setNodeTimeout } from "node:timers"
 import { Effect, Result, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { Actor, Job } from "@synod/synod"
@@ -19,6 +19,8 @@ const bugs: Record<string, (text: string) => unknown> = {
   pool: () => void new Promise((_, reject) => pooled.push(reject)),
   timeout: (text) => setTimeout(fail, 1, text),
   immediate: (text) => setImmediate(fail, text),
+  imported: (text) => setNodeTimeout(fail, 1, text),
+  signal: (text) => AbortSignal.timeout(1).addEventListener("abort", () => fail(text)),
   event: (text) => createReadStream(`/no/such/${text}`),
 }
 
@@ -29,7 +31,8 @@ const Task = Job.make("Task", {
     if (text === "quick" || attempt > 1) return
     yield* Effect.sleep(1)
     bugs[text]?.(text)
-    return yield* Effect.never
+    if (text !== "waits") return yield* Effect.never
+    return yield* Effect.callback<never>((_, signal) => signal.addEventListener("abort", () => fail(text)))
   }),
 })
 

@@ -21,7 +21,7 @@ const startNode = async (env: Record<string, string> = {}) => {
 
 it("an error that escapes from an attempt ends its job, and any other still ends the node", async () => {
   const { give, node } = await startNode()
-  for (const bug of ["promise", "timeout", "immediate", "event"]) {
+  for (const bug of ["promise", "timeout", "immediate", "imported", "signal", "event"]) {
     await give(bug)
     await node.printed(new RegExp(`${bug}: .*${bug}`))
   }
@@ -44,6 +44,7 @@ it("a node without workers says so, and synod work takes its jobs, and gives the
   const metrics = await (await fetch(`http://${address}/metrics`)).text()
   expect(metrics).toMatch(/^synod_queue_jobs\{(?=.*queue="job\/Task")(?=.*state="running").*\} 1$/m)
   await first.stop("SIGTERM")
+  expect(first.lines.join("\n")).toMatch(/an error has escaped from the job/)
   const listed = JSON.parse((await output(program, ["messages", "list", "--all", "--json", "--nodes", address])).out)
   expect(listed).toMatchObject({ kind: "job", attempts: 1, error: null })
   run(["work", "Task", "--nodes", address], {}, program)
