@@ -7,7 +7,7 @@
 import { Equal, Formatter, Hash, Inspectable, Iterable, Pipeable, Result } from "effect"
 import { duplicatesIn, type Entry } from "./Contents.ts"
 import { collision, type Definition, DuplicateKey, type IndexDefinition, unplacedIn, weights } from "./Definition.ts"
-import { type AnyRange, compare, type Cursor, isSame, type Key, type Span, spanAt, spanOf } from "./Key.ts"
+import { type AnyRange, compare, type Cursor, isSame, isTuple, type Key, type Span, spanAt, spanOf } from "./Key.ts"
 import { keptTooLong, type Row, Rows } from "./Rows.ts"
 
 /** A range that is being read. */
@@ -215,6 +215,11 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
     return this.#find(key) !== undefined
   }
 
+  /** The key of a row in an index, if it has one. */
+  keyIn(index: string, key: Key): Key | undefined {
+    return this.#find(key)?.keyIn(index)
+  }
+
   /** The row with a key, or `undefined`. */
   get(key: Key): unknown {
     return this.read(key, this.#find(key))
@@ -351,10 +356,11 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
 
   #find(key: Key): Row | undefined {
     this.#observer?.read(key)
-    if (typeof key === "object" || this.#source?.lends === true) return this.#rows.get(key)
-    if (key !== this.#foundKey) {
+    if (this.#source?.lends === true) return this.#rows.get(key)
+    if (isTuple(key) && isTuple(this.#foundKey) ? !isSame(key, this.#foundKey) : key !== this.#foundKey) {
       this.#found = this.#rows.get(key)
-      this.#foundKey = key
+      // Its caller may change a tuple afterwards.
+      this.#foundKey = isTuple(key) ? [...key] : key
     }
     return this.#found
   }

@@ -202,7 +202,7 @@ export class DueRows {
 
   /** Whether a row is still due at the time at which it was found. */
   has({ atMs, index, key, table }: DueRow): boolean {
-    return this.rowsOf(table)?.rows.get(key)?.keyIn(index) === atMs
+    return this.rowsOf(table)?.keyIn(index, key) === atMs
   }
 
   /** The rows that follow one in its index, up to another. */

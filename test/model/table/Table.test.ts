@@ -284,3 +284,11 @@ export const types = (seats: Seats): ReadonlyArray<unknown> => [
   // @ts-expect-error: an object is no key
   Table.schema(Seat, { key: ({ row }) => row, indexes: { all: (seat) => seat } }),
 ]
+
+it("a tuple that its caller changes between two look-ups finds the right row each time", () => {
+  const seats = Table.set(Table.empty(Seats), { row: "a", number: 1, guest: null })
+  const key: [string, number] = ["a", 1]
+  expect(Table.has(seats, key)).toBe(true)
+  key[1] = 2
+  expect(Table.has(seats, key)).toBe(false)
+})

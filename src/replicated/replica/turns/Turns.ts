@@ -21,7 +21,7 @@ import { briefMs, Overruns } from "./Overruns.ts"
 /** How long a class runs before the others have a turn. */
 export const sliceMs = 10
 
-/** The same for calls and due rows. Each of their slices is a batch, which costs every node a write to disk. */
+/** The slice of calls and of due rows. Each is a batch, which costs every node a write to disk. */
 export const batchSliceMs = 20
 
 /** The rest after a slice. Without one, a node would hardly look at its sockets. */
