@@ -1,6 +1,7 @@
 import { Deferred, Effect, Layer, Logger, Predicate, Struct } from "effect"
 import { lazy } from "../internal/lazy.ts"
 import { loggers, withFormat } from "../internal/logging.ts"
+import { startWarnings } from "../internal/program.ts"
 import { ProtocolMissing } from "../protocols/reconfiguration/claims.ts"
 import { ServerNetwork } from "../serve/network/ServerNetwork.ts"
 import { isTraced, type OpenTelemetry, openTelemetryOf } from "../serve/observability/openTelemetry.ts"
@@ -86,7 +87,9 @@ export const serve = Effect.fnUntraced(function* (sources: Sources) {
     if (all.length === protocols.length) return yield* error
     return yield* run({ protocols: all, settings: { ...own, disk: "existing" } }, openTelemetry)
   })
-  return yield* Effect.forEach(openTelemetry.warnings, (warning) => Effect.logWarning(warning)).pipe(
+  const hasHandlers = (yield* Extensions).services.length > 0
+  const warnings = [...openTelemetry.warnings, ...hasHandlers ? startWarnings() : []]
+  return yield* Effect.forEach(warnings, (warning) => Effect.logWarning(warning)).pipe(
     Effect.andThen(run({ protocols, settings: own }, openTelemetry)),
     Effect.catchTag("ServerFailed", withVariants),
     withFormat(settings),

@@ -42,12 +42,23 @@ export const argumentsFor = (program: string): ReadonlyArray<string> =>
     ? [...process.execArgv, program]
     : ["run", "-A", ...keepsPackages, ...importFlags(), program]
 
+/** See `time/watchdog.ts`. */
+const keepLoopsStoppable = "--no-turboshaft-loop-unrolling"
+
+const unstoppable = "Deno cannot stop every endless loop in a handler, so one could freeze this node; " +
+  `start it with DENO_V8_FLAGS=${keepLoopsStoppable}`
+
+/** What is wrong with the way in which this process was started, if it is to be a node. */
+export const startWarnings = (): ReadonlyArray<string> => {
+  const hasFlag = [process.env.DENO_V8_FLAGS, ...commandLine()].some((flags) => flags?.includes(keepLoopsStoppable))
+  return hasFlag || process.versions.deno === undefined ? [] : [unstoppable]
+}
+
 const v8Flags = [
   // Under load, the young heap would grow to twice this size, and the old one to four times its live data.
   "--max-semi-space-size=16",
   "--heap-growing-percent=50",
-  // See `time/watchdog.ts`.
-  "--no-turboshaft-loop-unrolling",
+  keepLoopsStoppable,
 ].join()
 
 /**

@@ -51,3 +51,11 @@ it("a node without workers says so, and synod work takes its jobs, and gives the
   await node.printed(/waits: done/)
   expect(node.lines.join("\n")).not.toMatch(/attempt \d/)
 })
+
+it.for(["--expose-gc", "--no-turboshaft-loop-unrolling"])(
+  "with V8 flags %j, a node warns only if it cannot stop every loop",
+  async (flags) => {
+    const { node } = await startNode({ DENO_V8_FLAGS: flags })
+    expect(node.lines.join().includes("cannot stop every endless loop")).toBe(flags === "--expose-gc")
+  },
+)
