@@ -57,6 +57,11 @@ export class Lease {
     return Effect.ignoreCause(Effect.timeout(told, renewalMs))
   }
 
+  /** Keeps the lease of an attempt that is stopping, so that nothing begins beside its finalizers. */
+  get prolong(): Effect.Effect<never> {
+    return Effect.forever(Effect.delay(this.acquit, renewalMs))
+  }
+
   /** Returns whether the attempt still had its lease. */
   report(outcome: Outcome): Effect.Effect<boolean, CallError> {
     const { held, owner: { client } } = this

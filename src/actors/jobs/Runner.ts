@@ -36,14 +36,14 @@ const unstoppable =
 
 /** Waits only so long for an effect to stop. One that hangs would keep its place among the workers for ever. */
 const abandonedAfter =
-  (duration: Duration.Duration) => <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
+  (duration: Duration.Duration, lease: Lease) => <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
     Effect.acquireUseRelease(
       Effect.forkDetach(Effect.interruptible(effect), { startImmediately: true }),
       Fiber.join,
       (fiber) =>
         fiber.pollUnsafe() !== undefined
           ? Effect.void
-          : Effect.timeoutOrElse(Effect.interruptible(Fiber.interrupt(fiber)), {
+          : Effect.timeoutOrElse(Effect.interruptible(Effect.raceFirst(Fiber.interrupt(fiber), lease.prolong)), {
             duration,
             orElse: () => Effect.logError(unstoppable),
           }),
@@ -98,7 +98,7 @@ export class Runner {
     return Effect.gen({ self: this }, function* () {
       const result = lease.leftMs <= 0
         ? { _tag: "Declined", fault: null } as const
-        : yield* Effect.raceFirst(this.conclude(job), lease.keep)
+        : yield* Effect.raceFirst(this.conclude(job, lease), lease.keep)
       if (typeof result !== "string") conclusion = result
       onEnd(conclusion._tag === "Ended")
       // An attempt without a lease counts as lost. Otherwise one that blocks its process would run again for ever.
@@ -106,7 +106,7 @@ export class Runner {
     }).pipe(Effect.onInterrupt(() => Effect.ignore(Effect.timeout(Effect.interruptible(report), partingMs))))
   }
 
-  private conclude(job: Claimed): Effect.Effect<Conclusion, never, ReplicatedClient> {
+  private conclude(job: Claimed, lease: Lease): Effect.Effect<Conclusion, never, ReplicatedClient> {
     const decided = Effect.suspend(() => {
       const { payloads } = this.work
       const payload = payloads().decode(JSON.parse(job.payload))
@@ -116,12 +116,12 @@ export class Runner {
           fault: `in a worker, ${faultIn(payloads(), job.payload)}`,
         })
       }
-      return Effect.flatMap(this.attempt(job, payload.value), (exit) => this.judge(job, exit))
+      return Effect.flatMap(this.attempt(job, lease, payload.value), (exit) => this.judge(job, exit))
     })
     return Effect.catchCause(containing(decided), (cause) => Effect.succeed(ended(failure(reasonOf(cause)))))
   }
 
-  private attempt({ attempt, held: { id }, history }: Claimed, payload: unknown) {
+  private attempt({ attempt, held: { id }, history }: Claimed, lease: Lease, payload: unknown) {
     const { run, timeout } = this.work
     const tooLong = () => `an attempt took over ${Duration.format(timeout)}, which is the job's option "timeout"`
     return Effect.suspend(() => {
@@ -129,7 +129,7 @@ export class Runner {
       return Effect.isEffect(running) ? running : Effect.die(new Error(noEffect))
     }).pipe(
       Effect.scoped,
-      abandonedAfter(Duration.max(timeout, minStopTime)),
+      abandonedAfter(Duration.max(timeout, minStopTime), lease),
       Effect.timeoutOrElse({ duration: timeout, orElse: () => Effect.fail(new Cause.TimeoutError(tooLong())) }),
       Effect.provideService(Schedule.CurrentMetadata, this.retries.metadataOf(id, history)),
       Effect.exit,

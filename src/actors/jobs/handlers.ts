@@ -98,11 +98,11 @@ export const handlersOf = (type: Type): Handlers<Procedures, State, never> => {
     const entry = type.entryAt(state, key, partition)
     return entry !== undefined && Outbox.isJob(entry) && entry.id === id ? entry : undefined
   }
-  const runningAt = (state: State, held: Held, call: Call) => {
+  const leasedAt = (state: State, held: Held, call: Call) => {
     const job = jobAt(state, held, call)
     if (job === undefined || !Lifecycle.isBegun(job)) return undefined
-    const lease = Lifecycle.runningLeaseOf(job, held.ticket)
-    return lease && { job, lease }
+    const lease = leaseOf(job.progress)
+    return lease?.ticket === held.ticket ? { job, lease, mayGoOn: job.progress.stage._tag === "Running" } : undefined
   }
   return {
     *_demand(state, { job }, call) {
@@ -113,13 +113,13 @@ export const handlersOf = (type: Type): Handlers<Procedures, State, never> => {
       return [withSystem(state, { outbox }), { jobs, after, demand: demandOf(outbox, asked.job, partitionOf(call)) }]
     },
     *_holds(state, held, call) {
-      return [state, runningAt(state, held, call) !== undefined]
+      return [state, leasedAt(state, held, call)?.mayGoOn === true]
     },
     *_renew(state, { isAlone, ...held }, call) {
-      const running = runningAt(state, held, call)
-      if (running === undefined) return [state, false]
-      const job = Lifecycle.renewed(running.job, running.lease, isAlone, partitionOf(call), yield* nowOf(call))
-      return [withSystem(state, { outbox: Table.set(state.system.outbox, job) }), true]
+      const leased = leasedAt(state, held, call)
+      if (leased === undefined) return [state, false]
+      const job = Lifecycle.renewed(leased.job, leased.lease, isAlone, partitionOf(call), yield* nowOf(call))
+      return [withSystem(state, { outbox: Table.set(state.system.outbox, job) }), leased.mayGoOn]
     },
     *_report(state, { outcome, ...held }, call) {
       const job = jobAt(state, held, call)

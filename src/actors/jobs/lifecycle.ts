@@ -115,10 +115,6 @@ export const leased = (job: Begun, lease: Lease, now: Now): Begun => {
 const within = (lease: Lease, partition: number): Lease =>
   lease.partition === partition ? lease : { ...lease, partition, node: null }
 
-/** The lease of a running job, if it has this ticket. */
-export const runningLeaseOf = ({ progress: { stage } }: Begun, ticket: string): Lease | undefined =>
-  stage._tag === "Running" && stage.lease.ticket === ticket ? stage.lease : undefined
-
 export const renewed = (job: Begun, lease: Lease, isAlone: boolean, partition: number, now: Now): Begun => {
   // An acquittal comes between two regular renewals, and says nothing of the attempt's age.
   const renewals = isAlone ? lease.renewals + 1 : lease.renewals

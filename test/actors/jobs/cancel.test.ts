@@ -30,6 +30,16 @@ inCluster(
   { services: reporting(own.job) },
 )
 
+const lingering = probe((text) =>
+  text === "slow" ? Effect.onInterrupt(Effect.never, () => Effect.sleep("40 seconds")) : Effect.void
+)
+inCluster("an attempt keeps its lease while its finalizers run", function* () {
+  yield* lingering.enqueue(["slow", "next"], { orderBy: 1 })
+  yield* Effect.delay(run(() => lingering.job.cancel("slow")), "1 second")
+  yield* Effect.sleep("41 seconds")
+  expect(lingering.events).toEqual(["begin slow 1", "stop slow 1", "begin next 1", "end next 1"])
+}, { services: reporting(lingering.job) })
+
 const silent = probe(act)
 const silentProgram = reporting(untaken(silent.job))
 inCluster("if the worker of a cancelled job is silent, the next job waits for its lease", function* () {
