@@ -153,7 +153,7 @@ export const implement = (actor: Usable, definition: Definition): ReplicatedServ
     contracts: [contract, ...others],
     uses: jobs.flatMap(({ worker }) => worker.uses),
     singletons: Object.fromEntries(jobs.map(({ name, worker }) => [queueOf(name), worker.run])),
-    handlers: { ...Object.fromEntries(wrapped), ...System.handlersOf(type) },
+    handlers: { ...Object.fromEntries(wrapped), ...System.handlersOf(type, receivers) },
     onDue: { system: onDueOf(type) },
     whenFull: {
       ...Record.map(

@@ -19,9 +19,10 @@ import * as Lifecycle from "./jobs/lifecycle.ts"
 import * as Workers from "./jobs/procedures.ts"
 import * as Queues from "./jobs/queues.ts"
 import { fullPageWeight } from "./limits.ts"
-import { nowOf } from "./Now.ts"
-import type { Entry, Outbox } from "./Outbox.ts"
+import { type Now, nowOf } from "./Now.ts"
+import { type Entry, type Outbox, variantOf, withFault } from "./Outbox.ts"
 import { type State, type Type, withSystem } from "./Type.ts"
+import { faultOf, type Receivers } from "./unreadable.ts"
 
 type Procedures = Admin.Procedures | Letters.Procedures | Workers.Procedures | OfActors.Procedures
 
@@ -55,7 +56,13 @@ const pageOf = (outbox: Outbox, paging: Table.Paging, onlyFaulty: boolean): Tabl
   return Table.page(outbox, { ...paging, ...range, limit: Math.max(1, limit) })
 }
 
-export const handlersOf = (type: Type): Handlers<Procedures, State, never> => {
+/** A message that this version cannot read stays aside. In its lane, it would only hold up the others. */
+const retryIfReadable = (receivers: Receivers, outbox: Outbox, entry: Entry, now: Now): Outbox | undefined => {
+  const fault = variantOf(entry)._tag === "FailedMessage" && !now.isReplayed ? faultOf(receivers, entry) : undefined
+  return fault === undefined ? retry(outbox, entry, now) : Table.set(outbox, withFault(entry, fault))
+}
+
+export const handlersOf = (type: Type, receivers: Receivers): Handlers<Procedures, State, never> => {
   return {
     ...Jobs.handlersOf(type),
     ...Queues.handlersOf(type),
@@ -75,7 +82,7 @@ export const handlersOf = (type: Type): Handlers<Procedures, State, never> => {
     },
     *_retry(state, { entry: key }, call) {
       const entry = type.entryAt(state, key, call.partition)
-      const outbox = entry && retry(state.system.outbox, entry, yield* nowOf(call))
+      const outbox = entry && retryIfReadable(receivers, state.system.outbox, entry, yield* nowOf(call))
       return outbox === undefined ? [state, false] : [withSystem(state, { outbox }), true]
     },
     *_discard(state, { entry: key }, call) {

@@ -41,7 +41,8 @@ export interface Receivers {
 export const faultOfJob = (worker: Reader | undefined, { payload, procedure }: Entry): string | undefined =>
   worker === undefined ? `"${procedure}" is no longer in the option "uses"` : worker.faultIn(payload)
 
-const faultOf = ({ actors, jobs }: Receivers, entry: Entry): string | undefined => {
+/** Why this version cannot read an entry; `undefined` if it can. */
+export const faultOf = ({ actors, jobs }: Receivers, entry: Entry): string | undefined => {
   const { isAwaited, payload, procedure, service } = entry
   const procedures = actors.get(service)
   if (procedures === undefined) return `"${service}" is no longer in the option "uses"`
@@ -62,11 +63,11 @@ const faultOfCaller = ({ actors }: Receivers, schemas: ProvidedByKey, entry: Ent
   return "it has no caller, but its procedure now has middleware; add that procedure to its group after the middleware"
 }
 
-/** One sentence for each procedure and job with such entries. It leaves out those that have failed or died already. */
+/** One sentence for each procedure and job with such entries. It leaves out those that are set aside. */
 export const describeAll = (receivers: Receivers, schemas: ProvidedByKey, system: Channels): Iterable<string> => {
   const found = new Map<string, { readonly fault: string; readonly noun: string; readonly to: string; count: number }>()
   for (const entry of Iterable.appendAll(system.outbox, messagesIn(system))) {
-    const fault = entry.fault === undefined
+    const fault = entry.kind !== "failed"
       ? faultOf(receivers, entry) ?? faultOfCaller(receivers, schemas, entry)
       : undefined
     if (fault === undefined) continue

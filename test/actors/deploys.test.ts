@@ -70,3 +70,17 @@ it("preflight fails a version that cannot read a waiting message or job, and cou
     expect.stringMatching(/^2 waiting messages for Bell.Ring would be stuck: .*Expected number/),
   ])
 })
+
+it("preflight also reads a message that is stuck on a bug", () => {
+  const { Bell } = bell("Ring", Schema.String)
+  let tries = 0
+  const buggy = Actor.implement(Bell, { handlers: { Ring: () => Effect.die(++tries) } as never })
+  const bench = new Bench(room([Bell]), inbox(), buggy)
+  for (const act of [() => Bell.send().Ring!({ text: "a" }), () => Effect.void]) {
+    bench.call(bench.open(), "Room.Run", { key: hall, payload: script(act) })
+  }
+  expect(tries).toBeGreaterThan(0)
+  const findingsWith = ({ Bell, server }: ReturnType<typeof bell>) => findingsOf(bench, room([Bell]), inbox(), server)
+  expect(findingsWith(bell("Ring", Schema.String))).toEqual([])
+  expect(findingsWith(bell("Chime", Schema.String))).toEqual([expect.stringContaining("no such procedure")])
+})

@@ -116,6 +116,9 @@ inCluster("an async worker fails once, and a success that its Schema refuses is 
     kind: "failed",
     fault: { error: expect.stringContaining("result does not match") },
   }])
+  yield* (yield* admin)._retry({ entry: keyOf((yield* entries)[0]!) })
+  yield* Effect.andThen(run(() => careless.enqueue(true)), Effect.sleep("2 seconds"))
+  expect([(yield* textsOf("ann")).length, yield* entries]).toMatchObject([2, [{ kind: "failed" }]])
 }, reporting(careless))
 
 const discarded = hook()
