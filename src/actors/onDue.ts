@@ -25,7 +25,9 @@ const ownersOf = (type: string, key: Table.Key): readonly [owner: string, sender
 }
 
 const callOf = ({ fault, kind, procedure, service }: Outbox.Entry): DueCall | undefined =>
-  kind === "message" || kind === "timer" ? { service, procedure, allowance: fault?.allowance } : undefined
+  kind === "message" || kind === "timer"
+    ? { service, procedure, allowance: fault?.allowance, isRetry: fault !== undefined }
+    : undefined
 
 interface Handlers {
   readonly outbox: DueHandler<State, Outbox.Entry, never>

@@ -19,6 +19,7 @@ import {
 } from "../serve/settings/load.ts"
 import type { Settings } from "../serve/settings/settings.ts"
 import { release, Version } from "../serve/version.ts"
+import { HostCommand } from "../services/workers.ts"
 import { deployedOf, Extensions } from "./Extensions.ts"
 import { logs } from "./lazyLogs.ts"
 import * as Self from "./self.ts"
@@ -92,6 +93,7 @@ export const serve = Effect.fnUntraced(function* (sources: Sources) {
   return yield* Effect.forEach(warnings, (warning) => Effect.logWarning(warning)).pipe(
     Effect.andThen(run({ protocols, settings: own }, openTelemetry)),
     Effect.catchTag("ServerFailed", withVariants),
+    Effect.provideService(HostCommand, "serve"),
     withFormat(settings),
     Effect.provide(Layer.provideMerge(telemetryOf(openTelemetry), logger)),
   )

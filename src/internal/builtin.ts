@@ -17,6 +17,7 @@ interface Modules {
   readonly "node:util": typeof import("node:util")
   readonly "node:v8": typeof import("node:v8")
   readonly "node:vm": typeof import("node:vm")
+  readonly "node:worker_threads": typeof import("node:worker_threads")
   readonly "node:zlib": typeof import("node:zlib")
 }
 

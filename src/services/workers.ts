@@ -12,3 +12,11 @@ export const workers: WeakSet<object> = new WeakSet()
 export const TakesJobs: Context.Reference<boolean> = Context.Reference<boolean>("@synod/synod/services/TakesJobs", {
   defaultValue: () => true,
 })
+
+/** The command whose process this is. A process that belongs to the program is never ended for a job. Default: none. */
+export const HostCommand: Context.Reference<"serve" | "work" | undefined> = Context.Reference<
+  "serve" | "work" | undefined
+>(
+  "@synod/synod/services/HostCommand",
+  { defaultValue: () => undefined },
+)

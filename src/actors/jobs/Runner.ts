@@ -5,12 +5,14 @@
  */
 import { Cause, Duration, Effect, Exit, Fiber, FiberSet, Option, Result, Schedule, type Scope } from "effect"
 import { messageOf } from "../../internal/messageOf.ts"
+import { limitStalls } from "../../internal/time/stalls.ts"
 import type { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import { toMs } from "../../services/stores/rows.ts"
+import { HostCommand } from "../../services/workers.ts"
 import { faultIn } from "../unreadable.ts"
 import { failure, failureOfSize, shortened } from "./failures.ts"
 import type { Lease } from "./Lease.ts"
-import { envelopeBytes, maxReportBytes } from "./limits.ts"
+import { envelopeBytes, leaseMs, maxReportBytes } from "./limits.ts"
 import type { Claimed, Outcome } from "./procedures.ts"
 import type { Ending } from "./Progress.ts"
 import { Retries, type Verdict } from "./Retries.ts"
@@ -48,6 +50,17 @@ const abandonedAfter =
             orElse: () => Effect.logError(unstoppable),
           }),
     )
+
+const blocked =
+  "this process ends, because it has stood still for too long while a job ran; look for an endless loop in " +
+  'the jobs that "synod queues list" shows as lost'
+
+/** An attempt that blocks cannot be interrupted. A node has more to lose than a worker, so it waits for the whole timeout. */
+const limitBlocking = ({ timeout }: Work): Effect.Effect<void, never, Scope.Scope> =>
+  Effect.flatMap(HostCommand, (command) => {
+    if (command === undefined) return Effect.void
+    return limitStalls(command === "work" ? leaseMs : Math.max(leaseMs, Duration.toMillis(timeout)), blocked)
+  })
 
 /** The error of `Effect.tryPromise` says nothing without its cause. */
 const textOf = ({ cause, message, name }: Error): string =>
@@ -118,7 +131,8 @@ export class Runner {
       }
       return Effect.flatMap(this.attempt(job, lease, payload.value), (exit) => this.judge(job, exit))
     })
-    return Effect.catchCause(containing(decided), (cause) => Effect.succeed(ended(failure(reasonOf(cause)))))
+    const guarded = Effect.scoped(Effect.andThen(limitBlocking(this.work), containing(decided)))
+    return Effect.catchCause(guarded, (cause) => Effect.succeed(ended(failure(reasonOf(cause)))))
   }
 
   private attempt({ attempt, held: { id }, history }: Claimed, lease: Lease, payload: unknown) {

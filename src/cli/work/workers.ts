@@ -9,6 +9,7 @@ import { workApart } from "../../actors/jobs/worker.ts"
 import { loggers } from "../../internal/logging.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import { singletonsOf } from "../../serve/services.ts"
+import { HostCommand } from "../../services/workers.ts"
 import { Extensions } from "../Extensions.ts"
 import { failure } from "../failure.ts"
 
@@ -70,4 +71,9 @@ export const work = (names: ReadonlyArray<string>, log: keyof typeof loggers) =>
       (fiber) => Effect.timeoutOption(Effect.interruptible(Fiber.interrupt(fiber)), stopMs),
     )
     yield* Fiber.join(working)
-  }).pipe(Effect.scoped, Effect.provideService(Logger.LogToStderr, false), Effect.provide(Logger.layer([loggers[log]])))
+  }).pipe(
+    Effect.scoped,
+    Effect.provideService(HostCommand, "work"),
+    Effect.provideService(Logger.LogToStderr, false),
+    Effect.provide(Logger.layer([loggers[log]])),
+  )

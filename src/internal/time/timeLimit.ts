@@ -13,6 +13,7 @@ import { hasBuiltins } from "../builtin.ts"
 import { memoizeLast } from "../memoize.ts"
 import { markGlobals } from "../private/effect.ts"
 import { markHeap } from "./heapGrowth.ts"
+import { exempt } from "./stalls.ts"
 import { watch } from "./watchdog.ts"
 
 /** The stop comes this long after the limit. */
@@ -65,7 +66,7 @@ const attempt = <A>(limitMs: number, run: () => A): Option.Option<A> => {
   let ended: Result.Result<A, unknown> | undefined
   try {
     Reflect.set(globalThis, "console", safeConsoleOf(console))
-    ended = watch(run, limitMs + graceMs)
+    ended = exempt(() => watch(run, limitMs + graceMs))
   } finally {
     Reflect.set(globalThis, "console", console)
   }

@@ -176,6 +176,8 @@ export interface DueCall {
   readonly procedure: string
   /** Default: its time limit, unless the same procedure has recently exceeded that. */
   readonly allowance?: Allowance | undefined
+  /** Whether an earlier try has gone wrong. */
+  readonly isRetry?: boolean
 }
 
 /** Why the leader has given up the run of a row. */

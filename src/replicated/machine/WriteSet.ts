@@ -60,6 +60,8 @@ export const LongRun = Schema.Struct({
   procedure: Schema.String,
   actor: Schema.String,
   sender: Schema.optionalKey(Schema.String),
+  isDue: Schema.optionalKey(Schema.Boolean),
+  isRetry: Schema.optionalKey(Schema.Boolean),
   ms: Schema.Natural,
   /** Present if it has exceeded its time limit; see `replica/turns/Overruns.ts`. */
   culprit: Schema.optionalKey(Schema.String),

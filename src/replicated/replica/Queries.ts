@@ -238,7 +238,7 @@ export class Queries {
   private stopped({ query, runnable }: Job, allowedMs: number, defect = defectAfter(allowedMs, runnable)): Reading {
     const { longReads, machine, turns: { overruns } } = this.with
     const culprit = defect.hadFullLimit ? culpritOf(runnable) : undefined
-    if (culprit !== undefined) overruns.add(runnable.procedure, culprit)
+    if (culprit !== undefined) overruns.add(runnable, culprit)
     longReads.ended(runnable, allowedMs, culprit)
     overruns.quarantine(nameOf(query), defect)
     machine.surroundings.onDefect(runnable.procedure, defect)

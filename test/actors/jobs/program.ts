@@ -1,5 +1,6 @@
 /** A program whose job has the bugs that a test names. */
 import { createReadStream } from "node:fs"
+import { Socket } from "node:net"
 import { setInterval, setTimeout as setNodeTimeout } from "node:timers"
 import { Effect, Result, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
@@ -21,11 +22,14 @@ const bugs: Record<string, (text: string) => unknown> = {
   immediate: (text) => setImmediate(fail, text),
   imported: (text) => setNodeTimeout(fail, 1, text),
   signal: (text) => AbortSignal.timeout(1).addEventListener("abort", () => fail(text)),
+  socket: (text) => new Socket().setTimeout(1, () => fail(text)),
+  blocks: () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0),
   event: (text) => createReadStream(`/no/such/${text}`),
 }
 
 const Task = Job.make("Task", {
   payload: Schema.String,
+  timeout: Number(process.env.TIMEOUT_MS ?? 60_000),
   run: Effect.fnUntraced(function* (text, { attempt }) {
     yield* Effect.log(`attempt ${attempt} at ${text}`)
     if (text === "quick" || attempt > 1) return

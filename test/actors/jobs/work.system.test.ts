@@ -21,7 +21,7 @@ const startNode = async (env: Record<string, string> = {}) => {
 
 it("an error that escapes from an attempt ends its job, and any other still ends the node", async () => {
   const { give, node } = await startNode()
-  for (const bug of ["promise", "timeout", "immediate", "imported", "signal", "event"]) {
+  for (const bug of ["promise", "timeout", "immediate", "imported", "signal", "socket", "event"]) {
     await give(bug)
     await node.printed(new RegExp(`${bug}: .*${bug}`))
   }
@@ -59,3 +59,16 @@ it.for(["--expose-gc", "--no-turboshaft-loop-unrolling"])(
     expect(node.lines.join().includes("cannot stop every endless loop")).toBe(flags === "--expose-gc")
   },
 )
+
+it("an attempt that blocks ends a worker, or a node after its timeout, and the next worker goes on", async () => {
+  const [own, apart] = await Promise.all([startNode({ TIMEOUT_MS: "5000" }), startNode({ SYNOD_WORKERS: "none" })])
+  const work = () => run(["work", "--nodes", apart.address], {}, program)
+  const blocked = [own.node, work()]
+  await Promise.all([own.give("blocks"), apart.give("blocks")])
+  for (const one of blocked) {
+    await expect(one.printed(/attempt 2/)).rejects.toThrow(/it ended/)
+    expect(one.lines.at(-1)).toMatch(/stood still for too long while a job ran/)
+  }
+  work()
+  await apart.node.printed(/blocks: done/)
+})

@@ -4,8 +4,9 @@
  * - The run itself is in **quarantine**: its repeat dies at once, and so its caller or its row learns of the fault.
  * - Its actor is on **probation**: further runs of that procedure get only a short time.
  * - After a second overrun, the procedure is on probation for all actors that have not yet shown that it ends for them.
+ *   Calls, due rows and their retries count separately, so an old burst of endless messages does not stop new work.
  *
- * A probation ends by itself, and the next one lasts twice as long.
+ * A probation ends by itself. An actor's next one lasts twice as long.
  *
  * A run that fills the heap quickly gets only the time that the heap allows, and overruns if it has not ended by then.
  *
@@ -33,7 +34,7 @@ export const shortMs = 50
 const quarantineMs = 60_000
 
 /** How long the first probation lasts, of an actor and of a procedure. */
-const firstProbationMs = { ofActor: 300_000, ofProcedure: 60_000 }
+const probationMs = { ofActor: 300_000, ofProcedure: 60_000 }
 
 /** The longest probation. Overruns are forgotten when none has followed for so long after it. */
 const maxProbationMs = 3_600_000
@@ -45,6 +46,12 @@ interface Probation {
   readonly overruns: number
   readonly untilMs: number
 }
+
+type Grouped = Pick<Runnable, "procedure" | "isDue" | "isRetry">
+
+/** The runs of a procedure that go on probation together. */
+const groupOf = ({ isDue, isRetry, procedure }: Grouped): string =>
+  `${isRetry ? "retries" : isDue ? "rows" : "calls"} of ${procedure}`
 
 const inWords = (ms: number): string => Duration.format(Duration.millis(ms))
 
@@ -81,10 +88,16 @@ export const culpritOf = ({ actor, payload }: Runnable): string =>
   payload === undefined ? actor : `#${ofText(JSON.stringify(payload))}`
 
 /** Describes a run for other nodes. */
-export const reportOf = ({ actor, procedure, sender }: Runnable, ms: number, culprit?: string): LongRun => ({
+export const reportOf = (
+  { actor, isDue, isRetry, procedure, sender }: Runnable,
+  ms: number,
+  culprit?: string,
+): LongRun => ({
   procedure,
   actor,
   ...sender !== undefined && { sender },
+  ...isDue && { isDue },
+  ...isRetry && { isRetry },
   ms: Math.round(ms),
   ...culprit !== undefined && { culprit },
 })
@@ -104,7 +117,7 @@ export class Overruns {
   /** When the last of those ends; `undefined` once it has. */
   private quarantinesEndMs: number | undefined
   private readonly ofActors = new Recent<Probation>(maxOverruns)
-  private readonly ofProcedures = new Map<string, Probation>()
+  private readonly ofGroups = new Map<string, Probation>()
   /** For the runs that were stopped lately, the time that the heap allows. */
   private readonly byHeap = new Recent<{ readonly ms: number; readonly untilMs: number }>(maxOverruns)
   private readonly costs: Costs
@@ -139,17 +152,23 @@ export class Overruns {
   private byRecordMs(runnable: Runnable): number {
     const { allowance, limitMs, procedure } = runnable
     if (allowance !== undefined) return allowance === "full" ? limitMs : Math.min(limitMs, shortMs)
-    const ofProcedure = this.ofProcedures.size === 0 ? undefined : this.ofProcedures.get(procedure)
-    if (ofProcedure === undefined) return limitMs
+    if (this.ofGroups.size === 0) return limitMs
     if (this.lasts(this.ofActors.get(`${procedure} ${culpritOf(runnable)}`))) return Math.min(limitMs, shortMs)
-    return this.lasts(ofProcedure) && !this.costs.hasEnded(runnable) ? Math.min(limitMs, briefMs) : limitMs
+    const groups = [groupOf(runnable), groupOf({ ...runnable, isRetry: false })]
+    const isDoubted = groups.some((group) => this.lasts(this.ofGroups.get(group)))
+    return isDoubted && !this.costs.hasEnded(runnable) ? Math.min(limitMs, briefMs) : limitMs
   }
 
   /** Notes that a run has had its whole time limit. `culprit` is the result of `culpritOf`. */
-  add(procedure: string, culprit: string): void {
-    const name = `${procedure} ${culprit}`
-    this.ofActors.set(name, this.after(this.ofActors.get(name), firstProbationMs.ofActor, 0))
-    this.ofProcedures.set(procedure, this.after(this.ofProcedures.get(procedure), firstProbationMs.ofProcedure, 1))
+  add(run: Grouped, culprit: string): void {
+    const name = `${run.procedure} ${culprit}`
+    const group = groupOf(run)
+    const { ofActor, ofProcedure } = probationMs
+    this.ofActors.set(name, this.after(this.ofActors.get(name), (earlier) => ofActor * 2 ** earlier))
+    this.ofGroups.set(
+      group,
+      this.after(this.ofGroups.get(group), (earlier) => earlier > 0 || run.isRetry ? ofProcedure : 0),
+    )
   }
 
   /** Has the run with this name die at once. */
@@ -171,11 +190,10 @@ export class Overruns {
     return probation !== undefined && this.nowMs() < probation.untilMs
   }
 
-  /** The probation after one more overrun, of which the first `free` ones have none. */
-  private after(last: Probation | undefined, firstMs: number, free: number): Probation {
+  /** The probation after one more overrun. Its length depends on the number of earlier ones. */
+  private after(last: Probation | undefined, lengthOf: (earlier: number) => number): Probation {
     const nowMs = this.nowMs()
-    const overruns = last === undefined || nowMs > last.untilMs + maxProbationMs ? 1 : last.overruns + 1
-    const forMs = overruns > free ? Math.min(firstMs * 2 ** (overruns - free - 1), maxProbationMs) : 0
-    return { overruns, untilMs: nowMs + forMs }
+    const earlier = last === undefined || nowMs > last.untilMs + maxProbationMs ? 0 : last.overruns
+    return { overruns: earlier + 1, untilMs: nowMs + Math.min(lengthOf(earlier), maxProbationMs) }
   }
 }

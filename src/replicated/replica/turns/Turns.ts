@@ -187,7 +187,7 @@ export class Turns {
   /** Learns from a long run at another node. Clients have waited for that too, so their calls go before any due row. */
   hear(run: LongRun): void {
     this.ran(run, run.ms, run.culprit === undefined)
-    if (run.culprit !== undefined) this.overruns.add(run.procedure, run.culprit)
+    if (run.culprit !== undefined) this.overruns.add(run, run.culprit)
     if (run.ms >= deposingMs) this.wait(this.accounts.due, 2 * maxGivingWayMs)
   }
 

@@ -291,6 +291,7 @@ export class Agenda {
       sender,
       cohort: row.atMs,
       isDue: true,
+      isRetry: call?.isRetry,
       limitMs: procedure?.timeLimitMs ?? defaultTimeLimitMs,
       allowance: call?.allowance,
     }

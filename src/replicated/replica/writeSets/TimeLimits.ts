@@ -10,6 +10,7 @@
  * @module
  */
 import { Option } from "effect"
+import { exempt } from "../../../internal/time/stalls.ts"
 import type { Task } from "../../machine/deploy/Upkeep.ts"
 import type { Evaluation, Run } from "../../machine/Evaluator.ts"
 import type { LeaderEvaluator } from "../../machine/LeaderEvaluator.ts"
@@ -81,7 +82,7 @@ export class TimeLimits {
   /** Runs a slice of upkeep. Returns false if that needs a hold, and has spoiled the evaluator. */
   runUpkeep(evaluator: LeaderEvaluator, { mayBeLong, run }: Task): boolean {
     const { within } = this.with.timers
-    if (mayBeLong !== true || this.holdsLog || within === undefined) run()
+    if (mayBeLong !== true || this.holdsLog || within === undefined) exempt(run)
     else if (Option.isNone(within(briefMs / 2, run))) {
       evaluator.discard()
       this.hold = { limitMs: unlimitedHoldMs, isGranted: false }
@@ -96,7 +97,7 @@ export class TimeLimits {
     const within = evaluator.isTimed(batch) || slice.hasChosenRows ? this.with.timers.within : undefined
     const run = () => evaluator.evaluate(batch, slice)
     const limitMs = this.limitOf(plan)
-    const evaluation = within === undefined ? run() : Option.getOrUndefined(within(limitMs, run))
+    const evaluation = within === undefined ? exempt(run) : Option.getOrUndefined(within(limitMs, run))
     if (evaluation === undefined) {
       evaluator.discard()
       return this.stopped(slice, limitMs)
@@ -175,7 +176,7 @@ export class TimeLimits {
   private overran({ run, runnable }: Timed, allowedMs: number, defect: Overrun): Spoiled {
     if (defect.hadFullLimit) {
       const culprit = culpritOf(runnable)
-      this.with.turns.overruns.add(runnable.procedure, culprit)
+      this.with.turns.overruns.add(runnable, culprit)
       this.longRun = reportOf(runnable, allowedMs, culprit)
     }
     return this.blame([run], defect)

@@ -1,0 +1,73 @@
+/**
+ * Ends a process whose event loop stands still. Only another thread can see that, and no time limit can stop code that runs in
+ * callbacks. A supervisor restarts a process that has ended, but not one that hangs.
+ *
+ * The thread counts its own ticks, and never reads a clock. So time in which the whole process is paused does not count.
+ *
+ * @module
+ */
+import { Effect, type Scope } from "effect"
+import { builtin } from "../builtin.ts"
+
+const tickMs = 500
+
+/** The cells that both threads share: the ticks since the event loop has last turned, and how many are too many. */
+const stalled = 0
+const limit = 1
+const noLimit = 2 ** 31 - 1
+
+/** The program of the thread. A bundler would not find a file. */
+const program = `
+  const { cells, message } = require("node:worker_threads").workerData
+  setInterval(() => {
+    if (Atomics.add(cells, ${stalled}, 1) < Atomics.load(cells, ${limit})) return
+    try {
+      require("node:fs").writeSync(2, message)
+    } finally {
+      process.kill(process.pid, "SIGKILL")
+    }
+  }, ${tickMs})`
+
+/** Set once the thread has started. */
+let shared: Int32Array | undefined
+
+/** The limits that are in force, and how many scopes have each. */
+const limits = new Map<number, number>()
+
+const start = (problem: string): Int32Array => {
+  const cells = new Int32Array(new SharedArrayBuffer(8))
+  cells[limit] = noLimit
+  const workerData = { cells, message: `${problem}\n` }
+  new (builtin("node:worker_threads").Worker)(program, { eval: true, execArgv: [], workerData }).unref()
+  builtin("node:timers").setInterval(() => Atomics.store(cells, stalled, 0), tickMs).unref()
+  return cells
+}
+
+const count = (ticks: number, change: 1 | -1, problem: string): void => {
+  const scopes = (limits.get(ticks) ?? 0) + change
+  if (scopes === 0) limits.delete(ticks)
+  else limits.set(ticks, scopes)
+  Atomics.store(shared ??= start(problem), limit, limits.size === 0 ? noLimit : Math.max(...limits.keys()))
+}
+
+/** Until the scope closes, a longer stall ends the process, unless a debugger may be its cause. Of several limits, the longest counts. */
+export const limitStalls = (limitMs: number, problem: string): Effect.Effect<void, never, Scope.Scope> =>
+  Effect.suspend(() => {
+    if (builtin("node:inspector").url() !== undefined) return Effect.void
+    const ticks = Math.min(Math.ceil(limitMs / tickMs) + 1, noLimit)
+    return Effect.acquireRelease(
+      Effect.sync(() => count(ticks, 1, problem)),
+      () => Effect.sync(() => count(ticks, -1, problem)),
+    )
+  })
+
+/** Runs a function whose time is no stall, because it has a limit of its own, or must not have one. */
+export const exempt = <A>(run: () => A): A => {
+  if (shared === undefined) return run()
+  Atomics.store(shared, stalled, -noLimit)
+  try {
+    return run()
+  } finally {
+    Atomics.store(shared, stalled, 0)
+  }
+}
