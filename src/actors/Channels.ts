@@ -13,6 +13,7 @@ import * as Table from "../model/Table.ts"
 import { cut } from "../replicated/machine/snapshot/json.ts"
 import { type Channel, type Correction, Counter, Letter, type Sent } from "../services/partitions/letters.ts"
 import * as limits from "./limits.ts"
+import type { Now } from "./Now.ts"
 import * as Outbox from "./Outbox.ts"
 import { Room } from "./Room.ts"
 
@@ -25,7 +26,7 @@ export const tables = {
     protected: true,
   }),
   sent: Table.schema(Counter, { key: keyOf, protected: true }),
-  /** `partial` holds the first pieces of a long message. */
+  /** `partial` holds the pieces of a long message that have come, apart from those that are shelved. */
   received: Table.schema(Schema.Struct({ ...Counter.fields, partial: Schema.String }), { key: keyOf, protected: true }),
 }
 
@@ -33,6 +34,9 @@ export const tables = {
 export type Channels = { readonly [Name in keyof typeof tables]: typeof tables[Name]["Type"] } & {
   readonly outbox: Outbox.Outbox
 }
+
+/** See `shelfOf` for the others. */
+const isOutgoing = ({ source, target }: Letter): boolean => source !== target
 
 const decodeEntry = Schema.decodeSync(Schema.fromJsonString(Outbox.Entry))
 
@@ -82,7 +86,7 @@ export const waiting = (
   const gte = after === null ? [range.from] as const : [after.target, after.source + 1] as const
   let length = 0
   return Array.from(Iterable.takeWhile(
-    Iterable.take(Table.range(letters, { gte, lt: [range.to] }), limit),
+    Iterable.take(Iterable.filter(Table.range(letters, { gte, lt: [range.to] }), isOutgoing), limit),
     ({ text }) => (length += text.length) <= 2 * knobs.maxLetterLength,
   ))
 }
@@ -90,16 +94,51 @@ export const waiting = (
 const receivedOn = ({ received }: Channels, { source, target }: Channel) =>
   Option.getOrElse(Table.get(received, [target, source]), () => ({ source, target, number: 0, partial: "" }))
 
-const acceptOne = (type: string, channels: Channels, letter: Letter, nowMs: number): Channels => {
-  const [{ isLast, number, source, target, text }, last] = [letter, receivedOn(channels, letter)]
-  if (number !== last.number + 1) return channels
-  const received = Table.set(channels.received, { source, target, number, partial: isLast ? "" : last.partial + text })
-  if (!isLast) return { ...channels, received }
-  const sent = decodeEntry(last.partial + text)
-  const draft = { ...sent, lane: sent.lane + Outbox.received, bucket: target }
+/**
+ * Each piece writes all of `partial` again. So every few pieces, that text is *shelved*: it becomes a letter from the receiving
+ * bucket to itself, which nobody carries, and which a split moves with the channel. Each channel has a range of numbers for those.
+ */
+const shelfOf = ({ source, target }: Channel) =>
+  ({ gte: [target, target, (source + 1) * 2 ** 20], lt: [target, target, (source + 2) * 2 ** 20] }) as const
+
+const maxPartialPieces = 8
+
+const withoutShelf = (letters: Channels["letters"], channel: Channel): Channels["letters"] =>
+  Table.removeMany(letters, [...Table.keys(letters, shelfOf(channel))])
+
+const counted = (channels: Channels, { number, source, target }: Letter, partial: string): Channels => ({
+  ...channels,
+  received: Table.set(channels.received, { source, target, number, partial }),
+})
+
+const shelve = (channels: Channels, letter: Letter, text: string): Channels => {
+  const shelf = shelfOf(letter)
+  const [target, source, first] = shelf.gte
+  const shelved = { source, target, number: first + Table.count(channels.letters, shelf), text, isLast: false }
+  return { ...counted(channels, letter, ""), letters: Table.set(channels.letters, shelved) }
+}
+
+/** Puts a whole message into its lane. Without room there, its last letter does not count. */
+const complete = (type: string, channels: Channels, letter: Letter, end: string, nowMs: number): Channels => {
+  const shelved = Array.from(Table.range(channels.letters, shelfOf(letter)), ({ text }) => text)
+  const sent = decodeEntry(shelved.join("") + end)
+  const draft = { ...sent, lane: sent.lane + Outbox.received, bucket: letter.target }
   const kept = new Room(sent.hops).charge(draft, { type, outbox: channels.outbox, isLater: false })
   if (Result.isFailure(kept)) return channels
-  return { ...channels, received, outbox: Outbox.append(channels.outbox, kept.success, nowMs) }
+  return {
+    ...counted(channels, letter, ""),
+    letters: shelved.length === 0 ? channels.letters : withoutShelf(channels.letters, letter),
+    outbox: Outbox.append(channels.outbox, kept.success, nowMs),
+  }
+}
+
+const acceptOne = (type: string, channels: Channels, letter: Letter, { isReplayed, nowMs }: Now): Channels => {
+  const last = receivedOn(channels, letter)
+  if (letter.number !== last.number + 1) return channels
+  const text = last.partial + letter.text
+  if (letter.isLast) return complete(type, channels, letter, text, nowMs)
+  const isShort = isReplayed || text.length < maxPartialPieces * knobs.maxLetterLength
+  return isShort ? counted(channels, letter, text) : shelve(channels, letter, text)
 }
 
 /** Takes the letters for its own buckets. Returns the counters of their channels. */
@@ -108,10 +147,10 @@ export const accept = (
   before: Channels,
   letters: ReadonlyArray<Letter>,
   own: Range,
-  nowMs: number,
+  now: Now,
 ): readonly [Channels, ReadonlyArray<Counter>] => {
   const owned = letters.filter(({ target }) => contains(own, target))
-  const channels = owned.reduce((channels, letter) => acceptOne(type, channels, letter, nowMs), before)
+  const channels = owned.reduce((channels, letter) => acceptOne(type, channels, letter, now), before)
   const distinct = new Map(owned.map(({ source, target }) => [`${source} ${target}`, { source, target }]))
   return [channels, Array.from(distinct.values(), (one) => ({ ...one, number: receivedOn(channels, one).number }))]
 }
@@ -136,6 +175,7 @@ const isFirst = ({ text }: Letter): boolean => /^\{"\w/.test(text)
 export function* messagesIn({ letters }: Channels): Generator<Outbox.Entry> {
   let text: string | undefined
   for (const letter of letters) {
+    if (!isOutgoing(letter)) continue
     text = isFirst(letter) ? letter.text : text?.concat(letter.text)
     if (!letter.isLast) continue
     if (text !== undefined) yield decodeEntry(text)
@@ -163,5 +203,9 @@ export const counters = (channels: Channels, { from, to }: Range, own: Range) =>
 export const realign = (channels: Channels, corrections: ReadonlyArray<Correction>): Channels => {
   const due = corrections.filter((one) => receivedOn(channels, one).number === one.was)
   const rows = due.map(({ was: _, ...counter }) => ({ ...counter, partial: "" }))
-  return { ...channels, received: Table.setMany(channels.received, rows) }
+  return {
+    ...channels,
+    letters: due.reduce(withoutShelf, channels.letters),
+    received: Table.setMany(channels.received, rows),
+  }
 }

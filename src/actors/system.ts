@@ -95,8 +95,8 @@ export const handlersOf = (type: Type, receivers: Receivers): Handlers<Procedure
     },
     *"~letters.Accept"(state, { letters }, call) {
       if (call.partition?.mode !== "serving") return [state, []]
-      const { nowMs } = yield* nowOf(call)
-      const [channels, received] = Channels.accept(type.contract.name, state.system, letters, call.partition, nowMs)
+      const now = yield* nowOf(call)
+      const [channels, received] = Channels.accept(type.contract.name, state.system, letters, call.partition, now)
       return [withSystem(state, channels), received]
     },
     *"~letters.Counters"(state, range, { partition }) {

@@ -14,8 +14,8 @@ const empty: Channels.Channels = Schema.decodeUnknownSync(Schema.Struct({ ...Cha
 )
 
 /** A message with a capital letter has three pieces. */
-const post = (channels: Channels.Channels, procedure: string) => {
-  const payload = '{"a'.repeat(/[A-Z]/.test(procedure) ? knobs.maxLetterLength / 2 : 1)
+const post = (channels: Channels.Channels, procedure: string, times = 1) => {
+  const payload = '{"a'.repeat(/[A-Z]/.test(procedure) ? times * knobs.maxLetterLength / 2 : 1)
   const entry: Entry = {
     actor: "1",
     kind: "message",
@@ -32,11 +32,16 @@ const post = (channels: Channels.Channels, procedure: string) => {
 }
 
 const deliver = (sender: Channels.Channels, receiver: Channels.Channels, count = Infinity) =>
-  Channels.accept("Room", receiver, [...Table.range(sender.letters, {})].slice(0, count), all, 0)[0]
+  Channels.accept("Room", receiver, [...Table.range(sender.letters, {})].slice(0, count), all, {
+    nowMs: 0,
+    dateMs: 0,
+    isReplayed: false,
+  })[0]
 
 it("every message that is still whole arrives once, and so does the next one", () => {
   const messages = [{ name: "A", from: 0, to: 3 }, { name: "b", from: 3, to: 4 }, { name: "C", from: 4, to: 7 }]
-  const upTo = (sent: number) => messages.filter(({ to }) => to <= sent).map(({ name }) => name).reduce(post, empty)
+  const upTo = (sent: number) =>
+    messages.filter(({ to }) => to <= sent).reduce((all, { name }) => post(all, name), empty)
   for (let received = 0; received <= 7; received++) {
     const receiver = deliver(upTo(7), empty, received)
     for (const sent of [0, 3, 4, 7]) {
@@ -56,4 +61,15 @@ it("every message that is still whole arrives once, and so does the next one", (
       }
     }
   }
+})
+
+it("a very long message arrives whole, no row grows with it, and a repair drops its pieces", () => {
+  const sender = post(empty, "A", 10)
+  const half = deliver(sender, empty, 19)
+  expect([...half.received][0]?.partial.length).toBeLessThan(8 * knobs.maxLetterLength)
+  expect([...Channels.messagesIn(half)]).toEqual([])
+  const whole = deliver(sender, half)
+  expect([...whole.outbox].map(({ payload }) => payload === '{"a'.repeat(5 * knobs.maxLetterLength))).toEqual([true])
+  const repaired = Channels.realign(half, [{ ...channel, was: 19, number: 0 }])
+  expect([whole, repaired].map(({ letters }) => Table.size(letters))).toEqual([0, 0])
 })
