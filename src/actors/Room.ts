@@ -82,6 +82,10 @@ class Tier {
   }
 }
 
+const isNameFull = (outbox: Outbox.Outbox, { actor, name, procedure }: Outbox.Draft): boolean =>
+  name !== undefined && Outbox.isBuilt(outbox, "jobNames") &&
+  Table.count(Table.unlocked(outbox), { index: "jobNames", equals: [actor, procedure, name] }) >= limits.maxJobsPerName
+
 /** Where an entry is headed. */
 export interface Place {
   /** The type of actor that has the outbox. */
@@ -116,6 +120,9 @@ export class Room {
     const { handled } = this
     if (this.mindsLanes && Outbox.isLaneFull(Table.unlocked(place.outbox), draft)) {
       return Result.fail(`${limits.maxLaneLength} of its ${draft.kind}s wait already for ${draft.lane}`)
+    }
+    if (isNameFull(place.outbox, draft)) {
+      return Result.fail(`${limits.maxJobsPerName} of its jobs have the name "${draft.name}" already`)
     }
     if ((this.sent += Outbox.weightOf(draft)) > limits.maxRunWeight) {
       return Result.fail(

@@ -7,6 +7,9 @@
 /** A call cannot add to a lane with so many entries: messages to one receiver, or jobs with one order key. */
 export const maxLaneLength = 10_000
 
+/** One run must be able to cancel all jobs that an actor has given one name. */
+export const maxJobsPerName = 1000
+
 /** Neither can a chain of so many messages, each sent by the handler of the last. It may be a storm. */
 export const stormHops = 16
 

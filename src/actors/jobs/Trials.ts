@@ -8,11 +8,14 @@
  *
  * @module
  */
-import { Clock, Effect, Latch, Semaphore } from "effect"
+import { Clock, Effect, Latch, Random, Semaphore } from "effect"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 
 /** A simulated process has a clock of its own. */
 const byClock = new WeakMap<Clock.Clock, Trials>()
+
+/** Trials wait for up to so long. Otherwise the same name would come first after each restart, and might end the process each time. */
+const jitterMs = 50
 
 /** The trials of one process, for jobs of all names. */
 export class Trials {
@@ -63,7 +66,10 @@ export class Trials {
       yield* Effect.timeoutOption(yield* begin(this.occupants === 0 || isOld), aloneMs)
     })
     // The claims that have waited go before the next trial.
-    return this.oneAtATime.withPermit(Effect.ensuring(trial, Effect.andThen(this.admission.open, Effect.sleep(1))))
+    const inTurn = this.oneAtATime.withPermit(
+      Effect.ensuring(trial, Effect.andThen(this.admission.open, Effect.sleep(1))),
+    )
+    return Effect.flatMap(Random.nextIntBetween(0, jitterMs), (ms) => Effect.delay(inTurn, ms))
   }
 
   private occupy<A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {

@@ -59,7 +59,8 @@ const makeStuck = (outbox: Outbox, job: Begun, fault: string, now: Now): Program
 export function* makeReady(type: Type, outbox: Outbox, job: Begun, now: Now): Program<Outbox> {
   const fault = faultOfJob(type.jobs.get(job.procedure), job)
   if (fault !== undefined) return yield* makeStuck(outbox, job, fault, now)
-  const tooLarge = failureOfSize("payload", job.payload, limits.maxPayloadBytes)
+  const tooLarge = failureOfSize("payload", job.payload, limits.maxPayloadBytes) ??
+    failureOfSize("orderBy", Outbox.keyOf(job), limits.maxReportBytes, 2 * limits.envelopeBytes)
   if (tooLarge !== undefined) return yield* end(type, outbox, job, tooLarge, now)
   return Table.set(outbox, { ...moved(job, { _tag: "Ready" }, now), dueMs: Outbox.recheckMsOf(job, now.nowMs) })
 }
@@ -122,8 +123,12 @@ export const renewed = (job: Begun, lease: Lease, isAlone: boolean, partition: n
   return leased(readable(job), next, now)
 }
 
-/** Long enough to see an attempt end its process again. One that has lasted too long for that gets no time alone. */
-const aloneMsOf = ({ renewals }: Lease): number => {
+/**
+ * Long enough to see an attempt end its process again. One that has lasted too long for that gets no time alone. But if others keep
+ * ending its process, it gets more and more, until that is enough to finish.
+ */
+const aloneMsOf = ({ renewals }: Lease, losses: number): number => {
+  if (losses > limits.maxLosses) return limits.maxAloneMs * 2 ** (losses - limits.maxLosses)
   const lastedMs = (renewals + 2) * limits.renewalMs
   return lastedMs > limits.maxAloneMs ? 0 : lastedMs
 }
@@ -151,7 +156,7 @@ function* lose(type: Type, outbox: Outbox, job: Begun, lease: Lease, now: Now): 
   }
   yield* warn(job, `will run again, because ${error}`)
   if (losses < limits.maxLosses - 1) return yield* makeReady(type, outbox, changed(job, { losses, error }), now)
-  const aloneMs = aloneMsOf(lease)
+  const aloneMs = aloneMsOf(lease, losses)
   const suspect = changed(job, { losses, error, aloneMs, renewals: lease.renewals })
   const pauseMs = aloneMs > 0 ? 0 : staggerMsOf(type, outbox)
   return yield* pause(type, outbox, suspect, now.dateMs + pauseMs, now)

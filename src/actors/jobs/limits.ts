@@ -14,7 +14,7 @@ export const maxLosses = 3
 /** A job that is lost this often is set aside in any case. */
 export const maxSharedLosses = 10
 
-/** The longest time for which a suspect keeps other jobs out of its process. */
+/** The longest time for which a suspect keeps other jobs out of its process, up to `maxLosses`. */
 export const maxAloneMs = 12_000
 
 /** Suspects that would need longer begin so far apart instead, at one of so many times. */

@@ -2,6 +2,7 @@
 import { expect, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { TestActor } from "@synod/synod/testing"
+import { maxJobsPerName } from "../../../src/actors/limits.ts"
 import { keyOf } from "../../../src/actors/Outbox.ts"
 import * as Queues from "../../../src/services/stores/queue/all.ts"
 import { admin, entries, hall, inCluster, room, run, textsOf } from "../fixture.ts"
@@ -80,3 +81,13 @@ it.effect("a name reaches only the jobs of its actor and its kind, and without o
     const left = [...yield* jobs(job), ...yield* jobs(other.job)].map(({ payload }) => payload)
     expect(left.sort()).toEqual(["c", "d", "e", "f"])
   }).pipe(Effect.provide(TestActor.layer({ services: [room([job, other.job])] }))))
+
+const crowd = probe(() => Effect.void)
+inCluster("an actor has no more jobs with one name than one run can cancel", function* () {
+  yield* crowd.enqueue(Array.from({ length: maxJobsPerName }, () => "a"))
+  expect(yield* Effect.flip(crowd.enqueue(["a"]))).toMatchObject({
+    code: "NoRoom",
+    message: expect.stringContaining('name "a"'),
+  })
+  yield* crowd.enqueue(["b"])
+}, { services: reporting(untaken(crowd.job)) })

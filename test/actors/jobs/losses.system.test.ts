@@ -3,7 +3,7 @@ import { expect } from "@effect/vitest"
 import { Effect, Schedule } from "effect"
 import { TestCluster } from "@synod/synod/testing"
 import * as Queues from "../../../src/services/stores/queue/all.ts"
-import { entries, inbox, inCluster, room, textsOf } from "../fixture.ts"
+import { entries, hall, inbox, inCluster, room, textsOf } from "../fixture.ts"
 import { probe, Process, reporting, startProcess, supervise, untaken } from "./fixture.ts"
 
 const crash = Effect.flatMap(Process, ({ kill }) => Effect.andThen(Effect.delay(kill, 200), Effect.never))
@@ -102,3 +102,20 @@ inCluster("long jobs that were lost together run side by side again, and only th
   yield* Effect.sleep("260 seconds")
   expect((yield* textsOf("ann")).toSorted()).toEqual(["bad: Lost", ...Array.from("cdefghij", (it) => `${it}: done`)])
 }, { services: lateProgram })
+
+for (const isOfSameName of [false, true]) {
+  const act = (text: string) => text === "long" ? Effect.sleep("30 seconds") : crash
+  const [bad, other] = [probe(act, {}, "Poison"), probe(act)]
+  const services = reporting(untaken(bad.job), untaken(other.job))
+  inCluster(
+    `a long job ends beside a stream of crashing jobs of ${isOfSameName ? "its" : "another"} name`,
+    function* () {
+      yield* bad.enqueue(Array.from({ length: 100 }, (_, at) => `bad ${at}`))
+      yield* (isOfSameName ? bad : other).enqueue(["long"], {}, { ...hall, name: "attic" })
+      yield* supervise(services[0])
+      yield* Effect.sleep("5 minutes")
+      expect(yield* textsOf("ann")).toContain("long: done")
+    },
+    { services },
+  )
+}

@@ -158,3 +158,9 @@ inCluster("the result of a job waits if the version that sees it end has no hand
   yield* Effect.sleep("30 seconds")
   expect(yield* textsOf("ann")).toEqual(['"a" A'])
 }, reporting(awaited.job))
+
+const unreportable = hook()
+inCluster("a job whose orderBy would not fit into a report fails before it runs", function* () {
+  yield* Effect.andThen(unreportable.enqueue("x".repeat(2 ** 20), "a"), Effect.sleep("2 seconds"))
+  expect([unreportable.attempts, yield* textsOf("ann")]).toEqual([[], [expect.stringContaining("its orderBy")]])
+}, reporting(unreportable.job))
