@@ -44,6 +44,7 @@ import { transportsTo } from "./partitions/transports.ts"
 import { expireAll, type Expiring, InFlightLimiter } from "./PendingRequest.ts"
 import type { ReplicatedClientService } from "./ReplicatedClientService.ts"
 import { type Fork, Link, type LinkUser, Route } from "./Route.ts"
+import { SpareLanes } from "./SpareLanes.ts"
 import { LongWaits, type OpenStream } from "./streams.ts"
 import { memory, type Transport } from "./Transport.ts"
 import { watch } from "./watches.ts"
@@ -226,12 +227,18 @@ const requestsTo = (
     limiter: new InFlightLimiter(deadlines),
     sessions: new Sessions(leader, after),
   })
+  const allSpares: Array<Lane> = []
+  const withSpares = (route: Route): () => Lane => {
+    const spares = new SpareLanes(() => makeLane(route))
+    allSpares.push(...spares.all)
+    return () => ({ ...makeLane(route), spares })
+  }
   // Separate limits: reads continue while no leader takes calls, and stale reads while no leader confirms a read.
-  const [calls, queries] = [new Lanes(() => makeLane(leader)), new Lanes(() => makeLane(leader))]
-  const staleQueries = new Lanes(() => makeLane(any))
+  const [calls, queries] = [new Lanes(withSpares(leader)), new Lanes(withSpares(leader))]
+  const staleQueries = new Lanes(withSpares(any))
   // A node passes on the requests of its guests. They must not hold up its other ones, or fill their session.
-  const guests = makeLane(leader)
-  const lanes = () => [guests, ...calls.all, ...queries.all, ...staleQueries.all]
+  const guests = withSpares(leader)()
+  const lanes = () => [guests, ...calls.all, ...queries.all, ...staleQueries.all, ...allSpares]
   const laneOf = ({ guest, payload, service }: Procedure, own: Lanes): Lane => {
     if (guest !== undefined) return own === staleQueries ? { ...guests, route: any } : guests
     return service === Transactions.service ? own.forTransaction(JsonLength.of(payload)) : own.forPlain

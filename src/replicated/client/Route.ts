@@ -44,6 +44,8 @@ const askAgainAfter = "40 millis"
  * Requests wait meanwhile. They fail if no node can be reached and at least one of them refuses the client's token.
  */
 export class Route implements LinkUser {
+  /** The live queries that are too costly to move without need. While there are any, it does not follow another route. */
+  readonly pinnedBy: Set<object> = new Set()
   /** The latest problem since the last answer. */
   private latestProblem = unexplained
   /** The leader that a node has named last, since the last answer. */
@@ -200,7 +202,7 @@ export class Route implements LinkUser {
         this.moves = 0
         this.referral = undefined
         if (this.latestProblem !== unexplained) this.recover()
-        if (link === this.current) this.companion?.join(link)
+        if (link === this.current && this.companion?.pinnedBy.size === 0) this.companion.join(link)
         pending.answer(
           response._tag === "Invalid" && response.reason === "Token"
             ? new TokenRefused({ address: link.address, isShown: false })

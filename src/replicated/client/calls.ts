@@ -73,7 +73,7 @@ abstract class CallerRequest<A, E> extends PendingRequest implements QueuedReque
     super()
     this.length = JsonLength.of(procedure.payload)
     this.procedure = procedure
-    this.lane = lane
+    this.lane = lane.spares?.choose(lane, procedure, this.length) ?? lane
     this.resume = resume
   }
 
@@ -100,6 +100,7 @@ abstract class CallerRequest<A, E> extends PendingRequest implements QueuedReque
 
   /** Ends the request because its caller has gone. */
   override end(): void {
+    if (!this.isOver) this.lane.onLeave?.()
     super.end()
     this.lane.limiter.leave(this)
   }
@@ -406,6 +407,10 @@ export interface Lane {
   readonly route: Route
   readonly limiter: InFlightLimiter
   readonly sessions: Sessions
+  /** They may have room when this one is full. */
+  readonly spares?: { readonly choose: (usual: Lane, procedure: Procedure, length: number) => Lane }
+  /** Called when the request ends for which it was chosen. */
+  readonly onLeave?: () => void
 }
 
 /** The lanes for one kind of request. Nearly every client needs only the first. */

@@ -352,7 +352,7 @@ export const transport = (
   { fork, timers }: World,
 ): Transport => ({
   address: node,
-  connect: ({ lost, opened, responded, silent }) => {
+  connect: ({ lost, opened, outwaitsSilence, responded, silent }) => {
     // Created on the node once it listens, so that the node's own fiber reads it.
     let sent: Queue.Queue<Sent> | undefined
     const send = (what: Sent): void => {
@@ -368,10 +368,12 @@ export const transport = (
       end()
       lost(problem)
     }
-    const heartbeat = Heartbeat.start(timers, heartbeatMs, {
+    const heartbeat: Heartbeat.Heartbeat = Heartbeat.start(timers, heartbeatMs, {
       beat: (silentBeats) => {
         send("ping")
-        if (silentBeats > 0) silent()
+        if (silentBeats === 0) return
+        if (outwaitsSilence?.() === true) heartbeat.heard()
+        else silent()
       },
       silence: () => {
         lose("it has fallen silent")

@@ -145,3 +145,27 @@ it.effect("a call to a new actor does not wait for an earlier burst of its own c
     const [took] = yield* Effect.delay(Effect.timed(at("new").Grind({ ms: 0 })), 500)
     expect(Duration.toMillis(took)).toBeLessThan(400)
   }).pipe(onCluster))
+
+it.effect.each([700, 2500])(
+  "a live query of %i ms gets its answer, and does not depose one leader after another",
+  (ms) =>
+    Effect.gen(function* () {
+      const seen: Array<number> = []
+      yield* Effect.forkChild(
+        Stream.runForEach(Mill.live("large").Weigh({ ms }), (n) => Effect.sync(() => seen.push(n))),
+      )
+      const calls = Effect.replicateEffect(Effect.delay((yield* Mill.client)("healthy").Grind({ ms: 0 }), 200), 60)
+      yield* calls
+      weighings = 0
+      yield* calls
+      expect([seen, weighings]).toEqual([[0], 0])
+    }).pipe(onCluster),
+)
+
+it.effect("more calls for a slow actor than a client sends at once do not hold up its calls for another", () =>
+  Effect.gen(function* () {
+    const burst = Effect.replicateEffect(Effect.exit((yield* Mill.client)("bad").Grind({ ms: 60 })), 1500, {
+      concurrency: 1500,
+    })
+    expect(Math.max(...yield* waitsBeside(burst, 10))).toBeLessThan(160)
+  }).pipe(onCluster))

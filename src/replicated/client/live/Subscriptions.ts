@@ -48,10 +48,15 @@ export interface Query {
   isBehind?: boolean
   /** How many attempts in a row have met a silent node. */
   silencedAttempts: number
+  /** How many attempts in a row have had no answer after `slowMs`. */
+  slowAttempts: number
 }
 
 /** So many silent nodes in a row may be chance. After that, the query itself probably keeps each node busy. */
 const chanceSilences = 2
+
+/** A query that runs this long may cost its node the lead. If it then followed the next leader, it would depose that too. */
+const slowMs = 400
 
 /** The most reports of silence that one attempt sits out. They come about two seconds apart. */
 const maxPatience = 16
@@ -64,6 +69,8 @@ class Attempt extends PendingRequest {
   barriers = 0
   isAnswered = false
   cancelPoll: (() => void) | undefined
+  /** Set until it has an answer, or counts as slow. */
+  cancelSlow: (() => void) | undefined
   id = 0
   readonly answer: (answer: Answer) => void
   override readonly lapse: () => void
@@ -137,7 +144,7 @@ export class Subscriptions {
 
   /** Adds a query. If it takes the place of others, all who depend on those wait for it. */
   add(procedure: Procedure, owner: Owner, replaced: ReadonlyArray<Query>): Query {
-    const query = { procedure, owner, silencedAttempts: 0 }
+    const query = { procedure, owner, silencedAttempts: 0, slowAttempts: 0 }
     if (replaced.length > 0) {
       this.missing.add(query)
       for (const { queries } of this.waiters) if (replaced.some((one) => queries.has(one))) queries.add(query)
@@ -151,6 +158,7 @@ export class Subscriptions {
   remove(query: Query): void {
     if (!this.all.delete(query)) return
     this.waits.end(query)
+    this.route.pinnedBy.delete(query)
     this.withdraw(query)
     this.queued.delete(query)
     this.missing.delete(query)
@@ -182,9 +190,23 @@ export class Subscriptions {
       this.asked++
       query.attempt = new Attempt(query, (answer) => this.take(query, answer), () => this.askAgain([query]))
       query.attempt.barriers = this.barriers
+      this.pinIfSlow(query, query.attempt)
       this.waits.begin(query, () => this.describe(query))
       this.route.ask(query.attempt)
     }
+  }
+
+  /** One slow attempt may be the fault of an election. */
+  private pinIfSlow(query: Query, attempt: Attempt): void {
+    attempt.cancelSlow = this.after(slowMs, () => {
+      attempt.cancelSlow = undefined
+      if (attempt.at !== undefined && ++query.slowAttempts > 1) this.route.pinnedBy.add(query)
+    })
+  }
+
+  private noteQuick(query: Query): void {
+    query.silencedAttempts = query.slowAttempts = 0
+    this.route.pinnedBy.delete(query)
   }
 
   private describe({ procedure: { procedure, service } }: Query) {
@@ -218,6 +240,7 @@ export class Subscriptions {
     if (!attempt.isAnswered) this.asked--
     if (this.members.get(attempt.id) === query) this.members.delete(attempt.id)
     this.held.delete(query)
+    attempt.cancelSlow?.()
     attempt.cancelPoll?.()
     attempt.end()
   }
@@ -235,7 +258,8 @@ export class Subscriptions {
     const link = attempt.at?.link
     attempt.isAnswered = true
     this.asked--
-    query.silencedAttempts = 0
+    if (attempt.cancelSlow !== undefined) this.noteQuick(query)
+    attempt.cancelSlow?.()
     this.waits.end(query)
     this.endStall()
     const isMember = isPushed === true && link instanceof Link
