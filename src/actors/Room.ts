@@ -119,10 +119,14 @@ export class Room {
   admit(draft: Outbox.Draft, place: Place): Result.Result<Outbox.Draft, string> {
     const { handled } = this
     if (this.mindsLanes && Outbox.isLaneFull(Table.unlocked(place.outbox), draft)) {
-      return Result.fail(`${limits.maxLaneLength} of its ${draft.kind}s wait already for ${draft.lane}`)
+      return Result.fail(
+        `${limits.maxLaneLength} of its ${draft.kind}s wait already for ${draft.lane}, counting those of this run`,
+      )
     }
     if (isNameFull(place.outbox, draft)) {
-      return Result.fail(`${limits.maxJobsPerName} of its jobs have the name "${draft.name}" already`)
+      return Result.fail(
+        `${limits.maxJobsPerName} of its jobs have the name "${draft.name}", counting those of this run`,
+      )
     }
     if ((this.sent += Outbox.weightOf(draft)) > limits.maxRunWeight) {
       return Result.fail(

@@ -5,6 +5,7 @@
  */
 import type * as RpcGroup from "effect/rpc/RpcGroup"
 import { contains } from "../model/Partition.ts"
+import { violated } from "../internal/invariant.ts"
 import * as Table from "../model/Table.ts"
 import type { Handlers, WhenFull } from "../replicated/ReplicatedService.ts"
 import * as Letters from "../services/partitions/letters.ts"
@@ -59,7 +60,9 @@ const pageOf = (outbox: Outbox, paging: Table.Paging, onlyFaulty: boolean): Tabl
 /** A message that this version cannot read stays aside. In its lane, it would only hold up the others. */
 const retryIfReadable = (receivers: Receivers, outbox: Outbox, entry: Entry, now: Now): Outbox | undefined => {
   const fault = variantOf(entry)._tag === "FailedMessage" && !now.isReplayed ? faultOf(receivers, entry) : undefined
-  return fault === undefined ? retry(outbox, entry, now) : Table.set(outbox, withFault(entry, fault))
+  if (fault === undefined) return retry(outbox, entry, now)
+  const { error } = entry.fault ?? violated("an entry is set aside without a reason")
+  return Table.set(outbox, withFault(entry, error.includes(fault) ? error : `${error}; at a retry, ${fault}`))
 }
 
 export const handlersOf = (type: Type, receivers: Receivers): Handlers<Procedures, State, never> => {

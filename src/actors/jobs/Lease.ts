@@ -57,7 +57,7 @@ export class Lease {
     return Effect.ignoreCause(Effect.timeout(told, renewalMs))
   }
 
-  /** Keeps the lease of an attempt that is stopping, so that nothing begins beside its finalizers. */
+  /** Keeps the lease of an attempt whose finalizers run, or whose report waits for a lock. */
   get prolong(): Effect.Effect<never> {
     return Effect.forever(Effect.delay(this.acquit, renewalMs))
   }

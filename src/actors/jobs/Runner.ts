@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Cause, Duration, Effect, Exit, Fiber, FiberSet, Option, Result, Schedule, type Scope } from "effect"
+import { Cause, Duration, Effect, Exit, Fiber, FiberSet, Formatter, Option, Result, Schedule, type Scope } from "effect"
 import { messageOf } from "../../internal/messageOf.ts"
 import { limitStalls } from "../../internal/time/stalls.ts"
 import type { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
@@ -115,7 +115,7 @@ export class Runner {
       if (typeof result !== "string") conclusion = result
       onEnd(conclusion._tag === "Ended")
       // An attempt without a lease counts as lost. Otherwise one that blocks its process would run again for ever.
-      yield* result === "expired" ? Effect.logWarning(expired) : report
+      yield* result === "expired" ? Effect.logWarning(expired) : Effect.raceFirst(report, lease.prolong)
     }).pipe(Effect.onInterrupt(() => Effect.ignore(Effect.timeout(Effect.interruptible(report), partingMs))))
   }
 
@@ -173,7 +173,10 @@ export class Runner {
   private answer({ held }: Claimed, result: Result.Result<unknown, unknown>, error: string | null): Conclusion {
     const json = Result.getOrElse(
       Result.try(() => this.work.results().encode(result)),
-      (error) => shortened(`the job's result does not match its Schema: ${messageOf(error)}`),
+      (error) =>
+        `the job's result does not match its Schema: ${shortened(messageOf(error))}; it was ${
+          Formatter.format(Result.merge(result))
+        }`,
     )
     const ending = { result: JSON.stringify(json), error }
     const part = Result.isSuccess(result) ? "result" : "error"

@@ -4,6 +4,7 @@
  * @module
  */
 import { Effect, Fiber, Logger, Result, Stream } from "effect"
+import { sourceOf } from "../../actors/jobs/procedures.ts"
 import { type Work, worksOf } from "../../actors/jobs/Work.ts"
 import { workApart } from "../../actors/jobs/worker.ts"
 import { loggers } from "../../internal/logging.ts"
@@ -29,6 +30,17 @@ const worksNamed = Effect.fnUntraced(function* (names: ReadonlyArray<string>) {
   return yield* failure(`this program has no job "${unknown}": use ${all.map(({ name }) => name).join(", ")}`)
 })
 
+/** A node with open actors admits a client without a token, and only hides its services. So this asks for jobs. */
+const checkAccess = ({ name, users }: Work) =>
+  Effect.forEach(
+    users.values().take(1),
+    (user) =>
+      Effect.flatMap(sourceOf(user).client, ({ _demand }) => _demand({ job: name })).pipe(
+        Effect.timeoutOption("1 second"),
+        Effect.catchIf((error) => error._tag === "Unavailable" && error.isRefused !== true, () => Effect.void),
+      ),
+  )
+
 /** Waits for a node. Fails if that refuses this client, or runs no actor that uses one of the jobs. */
 const checkCluster = Effect.fnUntraced(function* (chosen: ReadonlyArray<Work>) {
   const client = yield* ReplicatedClient
@@ -44,6 +56,7 @@ const checkCluster = Effect.fnUntraced(function* (chosen: ReadonlyArray<Work>) {
         `the nodes run no actor that uses the job "${stray.name}": deploy this program there`,
       )
     }
+    yield* Effect.forEach(chosen.slice(0, 1), checkAccess)
     yield* Effect.sleep("1 second")
   }
 })

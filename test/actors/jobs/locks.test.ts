@@ -31,3 +31,11 @@ inCluster("a job that a transaction enqueues runs, although the one before it ha
   yield* Transaction.run(Effect.andThen(ending.enqueue(["next"], { orderBy: 1 }), Effect.sleep("1 second")))
   expect(yield* Effect.delay(textsOf("ann"), 500)).toEqual(["short: done", "next: done"])
 }, { services: reporting(ending.job) })
+
+const reported = probe((text) => Effect.sleep(text === "short" ? 500 : 0))
+inCluster("a job keeps its lease while its report waits for a transaction", function* () {
+  yield* Effect.andThen(reported.enqueue(["short"], { orderBy: 1 }), Effect.sleep(100))
+  const enqueued = Effect.andThen(reported.enqueue(["next"], { orderBy: 1 }), Effect.sleep("25 seconds"))
+  yield* Effect.andThen(Transaction.run(enqueued, { timeout: "30 seconds" }), Effect.sleep("2 seconds"))
+  expect(reported.events).toEqual(["begin short 1", "end short 1", "begin next 1", "end next 1"])
+}, { services: reporting(reported.job) })

@@ -2,8 +2,8 @@
 import { createReadStream } from "node:fs"
 import { Socket } from "node:net"
 import { setInterval, setTimeout as setNodeTimeout } from "node:timers"
-import { Effect, Result, Schema } from "effect"
-import { Rpc, RpcGroup } from "effect/rpc"
+import { Effect, Layer, Result, Schema } from "effect"
+import { Rpc, RpcGroup, RpcMiddleware } from "effect/rpc"
 import { Actor, Job } from "@synod/synod"
 import { main } from "@synod/synod/cli"
 import process from "node:process"
@@ -48,9 +48,16 @@ const boss = Actor.implement(Boss, {
   onResult: { Task: ({ payload, result }) => Effect.log(`${payload}: ${Result.merge(result)?.message ?? "done"}`) },
 })
 
+class Anybody extends RpcMiddleware.Service<Anybody>()("Anybody") {}
+const Door = Actor.make("Door", { rpcs: RpcGroup.make(Rpc.make("Knock")).middleware(Anybody) })
+const door = Actor.implement(Door, {
+  open: true,
+  handlers: { Knock: () => Effect.void },
+}).provide(Layer.succeed(Anybody, (next) => next))
+
 if (import.meta.main) {
   // An error that has nothing to do with any job.
   process.on("SIGUSR2", () => setTimeout(fail, 1, "unrelated"))
   setInterval(() => pooled.pop()?.(new Error("the pool has closed")), 50).unref()
-  main({ services: [boss] })
+  main({ services: process.env.OPEN ? [boss, door] : [boss] })
 }

@@ -118,7 +118,10 @@ inCluster("an async worker fails once, and a success that its Schema refuses is 
   }])
   yield* (yield* admin)._retry({ entry: keyOf((yield* entries)[0]!) })
   yield* Effect.andThen(run(() => careless.enqueue(true)), Effect.sleep("2 seconds"))
-  expect([(yield* textsOf("ann")).length, yield* entries]).toMatchObject([2, [{ kind: "failed" }]])
+  expect([(yield* textsOf("ann")).length, yield* entries]).toMatchObject([2, [{
+    kind: "failed",
+    fault: { error: expect.stringContaining("it was 0.5") },
+  }]])
 }, reporting(careless))
 
 const discarded = hook()

@@ -72,3 +72,20 @@ it("an attempt that blocks ends a worker, or a node after its timeout, and the n
   work()
   await apart.node.printed(/blocks: done/)
 })
+
+it("a worker without the token fails although an actor is open, and with it the lists are whole", async () => {
+  const token = "a-token-for-all-clients"
+  const { address } = await startNode({
+    OPEN: "yes",
+    SYNOD_TOKEN: token,
+    SYNOD_OPERATOR_TOKEN: "another-for-the-operator",
+  })
+  expect(await output(program, ["work", "--nodes", address])).toMatchObject({
+    code: 1,
+    err: expect.stringContaining("token"),
+  })
+  for (const group of ["messages", "queues"]) {
+    const { code, err } = await output(program, [group, "list", "--nodes", address, "--token", token])
+    expect([code, err]).toEqual([0, expect.not.stringContaining("~partitions")])
+  }
+})

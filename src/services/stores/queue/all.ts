@@ -11,6 +11,7 @@ import { directory } from "../../../replicated/client/partitions/each.ts"
 import { ReplicatedClient } from "../../../replicated/client/ReplicatedClient.ts"
 import type { CallOptions, TypedClient } from "../../../replicated/client/TypedClient.ts"
 import * as ReplicatedService from "../../../replicated/ReplicatedService.ts"
+import { service as partitionsService } from "../../../replicated/wire/partitions.ts"
 import { saysNoProcedure } from "../../../replicated/wire/wording.ts"
 import type { Procedures } from "./admin.ts"
 import * as OfActors from "./ofActors.ts"
@@ -51,6 +52,7 @@ const actorsFor = Effect.fnUntraced(function* (queue: string | undefined) {
   if (queue !== undefined && !OfActors.mayBeOfActors(queue)) return []
   const nodes = Arr.getSuccesses((yield* (yield* ReplicatedClient).status).map(({ status }) => status))
   const names = new Set(nodes.flatMap(({ services = [] }) => services.map(({ name }) => name)))
+  names.delete(partitionsService)
   return yield* Effect.filter(yield* Effect.forEach([...names].sort(), actorNamed), answers, { concurrency: 16 })
 })
 
