@@ -213,15 +213,7 @@ const keepTo = Effect.fnUntraced(function* (link: Link, { any, leader }: Nodes, 
   }
 })
 
-/** Makes the requests of a client. `close` ends its sessions, fails what is under way, and disconnects. */
-const requestsTo = (
-  nodes: Nodes,
-  deadlines: Deadlines<Expiring>,
-  after: Timers["after"],
-  stall: Report,
-  waits: LongWaits,
-) => {
-  const { any, leader, nearLeader } = nodes
+const lanesTo = ({ any, leader }: Nodes, deadlines: Deadlines<Expiring>, after: Timers["after"]) => {
   const makeLane = (route: Route): Lane => ({
     route,
     limiter: new InFlightLimiter(deadlines),
@@ -243,6 +235,19 @@ const requestsTo = (
     if (guest !== undefined) return own === staleQueries ? { ...guests, route: any } : guests
     return service === Transactions.service ? own.forTransaction(JsonLength.of(payload)) : own.forPlain
   }
+  return { calls, queries, staleQueries, lanes, laneOf }
+}
+
+/** Makes the requests of a client. `close` ends its sessions, fails what is under way, and disconnects. */
+const requestsTo = (
+  nodes: Nodes,
+  deadlines: Deadlines<Expiring>,
+  after: Timers["after"],
+  stall: Report,
+  waits: LongWaits,
+) => {
+  const { any, nearLeader } = nodes
+  const { calls, laneOf, lanes, queries, staleQueries } = lanesTo(nodes, deadlines, after)
   const streams = new Set<OpenStream>()
   let isClosed = false
   // A page then needs one socket, and hears of its own writes from the node that has decided them.
