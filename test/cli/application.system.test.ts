@@ -23,8 +23,8 @@ const mailroom = async (mistake: string, ...args: ReadonlyArray<string>) => {
 }
 
 const idle = { atMs: 5000, forMs: 1, fault: { _tag: "Pause", node: "a" } }
-/** This seed draws no accident. */
-const day = ["simulate", "--seed", "5", "--nodes", "1", "--schedule", JSON.stringify({ faulty: [], strikes: [idle] })]
+/** This seed draws no accident, and its singletons have time for several calls. */
+const day = ["simulate", "--seed", "8", "--nodes", "1", "--schedule", JSON.stringify({ faulty: [], strikes: [idle] })]
 const broken = `the invariant "no letter is spoiled" is broken`
 
 it("a day judges singletons and routes, and names those that use the real world", async () => {

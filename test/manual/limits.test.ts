@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs"
 import { expect, it } from "vitest"
 import * as jobs from "../../src/actors/jobs/limits.ts"
-import { maxErrorLength, maxLaneLength, maxRunWeight } from "../../src/actors/limits.ts"
+import { maxErrorLength, maxJobsPerName, maxLaneLength, maxRunWeight } from "../../src/actors/limits.ts"
 import { maxLogBytes, minLogBytes } from "../../src/cli/backup/Archive.ts"
 import * as files from "../../src/cli/files/limits.ts"
 import { knobs } from "../../src/internal/knobs.ts"
@@ -112,7 +112,8 @@ const inCode = {
   "processes per cluster": [groups.maxProcesses],
   "the payload of [a job](jobs.md)": [jobs.maxPayloadBytes],
   "its result, or a declared error": [jobs.maxReportBytes],
-  "its last error": [maxErrorLength],
+  "an actor's jobs with one `name`": [maxJobsPerName],
+  "the last error of a job": [maxErrorLength],
   "the lease of an attempt": [jobs.leaseMs],
   "lost attempts": [jobs.maxLosses, jobs.maxSharedLosses],
   "waiting messages between two actors, or jobs with one `orderBy`": [maxLaneLength],

@@ -13,11 +13,19 @@ const HostTimers = Timers.defaultValue()
 
 const turn = Effect.callback<void>((resume) => void setImmediate(() => resume(Effect.void)))
 
+const framesOfAll = (direction: string) => counted("synod_network_frames_total", { direction })
+
+/** Ends when every frame that was sent has arrived. */
+const pause = Effect.gen(function* () {
+  do yield* turn
+  while ((yield* framesOfAll("in")) < (yield* framesOfAll("out")))
+})
+
 conformance("over WebSockets", (test) =>
   Effect.gen(function* () {
     const networks = { a: yield* node("a"), b: yield* node("b"), c: yield* node("c") }
     yield* meet(networks)
-    yield* test({ of: (id: NodeId) => networks[id as "a" | "b" | "c"], pause: Effect.sleep(1) })
+    yield* test({ of: (id: NodeId) => networks[id as "a" | "b" | "c"], pause })
   }).pipe(run))
 
 describe("WebSocketNetwork", () => {
