@@ -41,12 +41,17 @@ class PendingHandshakes {
     this.timeoutMs = timeoutMs
   }
 
-  add(name: string, close: Close): void {
+  add(socket: Socket, close: Close): void {
+    const name = Port.nameOf(socket)
+    // A new connection from the same port may come before the old one reports its end.
+    this.delete(name)
     const stopTimer = this.timers.after(
       this.timeoutMs,
       () => this.close(name, new Closed({ end: "TooSlow", problem: `no handshake within ${this.timeoutMs} ms` })),
     )
-    this.all.set(name, { close, stopTimer })
+    const pending = { close, stopTimer }
+    this.all.set(name, pending)
+    socket.on("close", () => this.all.get(name) === pending && this.delete(name))
     if (this.all.size <= this.capacity) return
     for (const oldest of this.all.keys()) {
       return this.close(oldest, new Closed({ end: "Crowded", problem: "too many handshakes are pending" }))
@@ -126,11 +131,7 @@ export const listen: (
       handlers.refused(closed, from)
     }
 
-    server.on("connection", (socket) => {
-      const name = Port.nameOf(socket)
-      pending.add(name, dropSocket(socket))
-      socket.on("close", () => pending.delete(name))
-    })
+    server.on("connection", (socket) => pending.add(socket, dropSocket(socket)))
     const refuse: Refuse = (socket, end, problem) =>
       handlers.refused(new Closed({ end, problem }), Port.addressOf(socket))
     refuseOtherRequests(webSocketPort, refuse)

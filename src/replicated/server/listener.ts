@@ -186,7 +186,8 @@ class Connections {
       refused("TooSlow", `it sent no request within ${handshakeMs} ms`, address)
     })
     socket.on("close", () => {
-      clients.delete(name)
+      // A new connection from the same port may have come first.
+      if (clients.get(name) === client) clients.delete(name)
       sockets.leave(client)
       deadlines.clear(client)
     })

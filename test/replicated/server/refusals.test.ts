@@ -2,10 +2,12 @@
 import { expect, it } from "vitest"
 import { Effect, Redacted } from "effect"
 import * as http from "node:http"
-import { connect as connectTcp } from "node:net"
+import { once } from "node:events"
+import { connect as connectTcp, type Socket } from "node:net"
 import { NodeId } from "../../../src/model/NodeId.ts"
 import * as WebSocketClient from "../../../src/replicated/client/WebSocketClient.ts"
 import { sendProblem } from "../../../src/replicated/server/web.ts"
+import { freePorts } from "../../cli/program.ts"
 import { counted, run } from "../../network/websocket/nodes.ts"
 import { Counter } from "../client/counter.ts"
 import { FakeCluster } from "../client/FakeCluster.ts"
@@ -183,4 +185,22 @@ it("a client reports a refusal in the node's words, whether it is a problem or, 
       )
       expect(message).toContain("it answered 421: not here")
     }
+  })))
+
+it("a connection from the port of one that has just been reset is served", () =>
+  run(Effect.gen(function* () {
+    const { hostname: host, port } = new URL(yield* serve(yield* FakeCluster.make("a"), a))
+    const statusAt = async (socket: Socket) => {
+      socket.write(`GET /nothing HTTP/1.1\r\nHost: ${host}\r\n\r\n`)
+      return String(await once(socket, "data")).split(" ")[1]
+    }
+    const [before, after] = yield* Effect.promise(async () => {
+      const from = { host, port: Number(port), localAddress: host, localPort: freePorts() }
+      const first = connectTcp(from)
+      const before = await statusAt(first)
+      first.resetAndDestroy()
+      const second = connectTcp(from)
+      return [before, await statusAt(second).finally(() => second.resetAndDestroy())]
+    })
+    expect([before, after]).toEqual(["404", "404"])
   })))
