@@ -84,6 +84,8 @@ export class Runner {
   /** When the scope closes, the attempts are interrupted, and their jobs are free for other workers at once. */
   static readonly make: (work: Work) => Effect.Effect<Runner, never, Scope.Scope> = Effect.fnUntraced(function* (work) {
     yield* catchStrays
+    // The first limit starts a thread. At the first attempt, that would hold up calls.
+    yield* Effect.scoped(limitBlocking(work))
     return new Runner(work, yield* Trials.ofProcess, yield* FiberSet.make<void, never>())
   })
 
