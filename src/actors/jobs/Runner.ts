@@ -53,7 +53,7 @@ const abandonedAfter =
 
 const blocked =
   "this process ends, because it has stood still for too long while a job ran; look for an endless loop in " +
-  'the jobs that "synod queues list" shows as lost'
+  'the jobs that "synod queues list" shows with a lost attempt'
 
 /** An attempt that blocks cannot be interrupted. A node has more to lose than a worker, so it waits for the whole timeout. */
 const limitBlocking = ({ timeout }: Work): Effect.Effect<void, never, Scope.Scope> =>
@@ -84,7 +84,7 @@ export class Runner {
   /** When the scope closes, the attempts are interrupted, and their jobs are free for other workers at once. */
   static readonly make: (work: Work) => Effect.Effect<Runner, never, Scope.Scope> = Effect.fnUntraced(function* (work) {
     yield* catchStrays
-    // The first limit starts a thread. At the first attempt, that would hold up calls.
+    // This starts the watching thread now. Starting it with the first attempt would hold up calls.
     yield* Effect.scoped(limitBlocking(work))
     return new Runner(work, yield* Trials.ofProcess, yield* FiberSet.make<void, never>())
   })

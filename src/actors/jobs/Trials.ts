@@ -14,7 +14,7 @@ import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 /** A simulated process has a clock of its own. */
 const byClock = new WeakMap<Clock.Clock, Trials>()
 
-/** Trials wait for up to so long. Otherwise the same name would come first after each restart, and might end the process each time. */
+/** The longest random delay before a trial. Without it, jobs of one name would go first after every restart, and could starve the others. */
 const jitterMs = 50
 
 /** The trials of one process, for jobs of all names. */

@@ -9,7 +9,7 @@ import { knobs } from "../../internal/knobs.ts"
 import type { Lane, Procedure } from "./calls.ts"
 import { maxInFlight } from "./limits.ts"
 
-/** One long request may fill a lane by itself. */
+/** There are two spare lanes, because one long request can fill the first. */
 const count = 2
 
 /** An actor gets no more once it has this part of a lane, by the number of its requests or by their length. */

@@ -407,9 +407,9 @@ export interface Lane {
   readonly route: Route
   readonly limiter: InFlightLimiter
   readonly sessions: Sessions
-  /** They may have room when this one is full. */
+  /** Other lanes that a request may use when this one is full. */
   readonly spares?: { readonly choose: (usual: Lane, procedure: Procedure, length: number) => Lane }
-  /** Called when the request ends for which it was chosen. */
+  /** Set on a spare lane. Called when its request ends. */
   readonly onLeave?: () => void
 }
 
