@@ -11,7 +11,7 @@ import { violated } from "../internal/invariant.ts"
 import * as Table from "../model/Table.ts"
 import { open } from "../model/table/opening.ts"
 import { nameOfActor, shortened } from "../replicated/machine/Runnable.ts"
-import { placeOf, Progress, turnOf } from "./jobs/Progress.ts"
+import { lossOf, placeOf, Progress, turnOf } from "./jobs/Progress.ts"
 import * as limits from "./limits.ts"
 
 /**
@@ -155,6 +155,7 @@ export const Outbox = Table.schema(Entry, {
     faulty: ({ fault }) => fault === undefined ? null : true,
     jobStates: ({ procedure, progress }) => progress && placeOf(procedure, progress),
     jobTurns: ({ actor, procedure, progress }) => progress && turnOf(procedure, actor, progress),
+    jobLosses: ({ procedure, progress }) => progress && lossOf(procedure, progress),
     jobIds: ({ id, progress }) => progress && id,
     jobNames: ({ actor, name, procedure }) => name === undefined ? null : [actor, procedure, name] as const,
     origin: chargeTo("origin"),

@@ -1,3 +1,4 @@
+import process from "node:process"
 import { Deferred, Effect, Layer, Logger, Predicate, Struct } from "effect"
 import { lazy } from "../internal/lazy.ts"
 import { loggers, withFormat } from "../internal/logging.ts"
@@ -19,6 +20,7 @@ import {
 } from "../serve/settings/load.ts"
 import type { Settings } from "../serve/settings/settings.ts"
 import { release, Version } from "../serve/version.ts"
+import { parentVariable } from "../serve/WorkerProcess.ts"
 import { HostCommand } from "../services/workers.ts"
 import { deployedOf, Extensions } from "./Extensions.ts"
 import { logs } from "./lazyLogs.ts"
@@ -27,6 +29,8 @@ import * as Self from "./self.ts"
 const Telemetry = lazy<typeof import("../serve/observability/telemetry.ts")>(() =>
   import("../serve/observability/telemetry.ts" satisfies string)
 )
+
+const Child = lazy<typeof import("./work/child.ts")>(() => import("./work/child.ts" satisfies string))
 
 const telemetryOf = ({ variables }: OpenTelemetry) =>
   Object.keys(variables).length === 0
@@ -73,6 +77,9 @@ const refuseSettingsOfMain = Effect.fnUntraced(function* (given: Given) {
 
 /** Runs the node that the settings describe, until it fails or is interrupted. */
 export const serve = Effect.fnUntraced(function* (sources: Sources) {
+  const parent = process.env[parentVariable]
+  // It is no setting, and the processes that a job starts must not inherit it.
+  delete process.env[parentVariable]
   const given = yield* gather(sources)
   yield* refuseSettingsOfMain(given)
   const settings = yield* parse(given)
@@ -90,9 +97,13 @@ export const serve = Effect.fnUntraced(function* (sources: Sources) {
   })
   const hasHandlers = (yield* Extensions).services.length > 0
   const warnings = [...openTelemetry.warnings, ...hasHandlers ? startWarnings() : []]
-  return yield* Effect.forEach(warnings, (warning) => Effect.logWarning(warning)).pipe(
+  const node = Effect.forEach(warnings, (warning) => Effect.logWarning(warning)).pipe(
     Effect.andThen(run({ protocols, settings: own }, openTelemetry)),
     Effect.catchTag("ServerFailed", withVariants),
+  )
+  return yield* Effect.gen(function* () {
+    return yield* parent === undefined ? node : (yield* Child).run(settings, parent)
+  }).pipe(
     Effect.provideService(HostCommand, "serve"),
     withFormat(settings),
     Effect.provide(Layer.provideMerge(telemetryOf(openTelemetry), logger)),

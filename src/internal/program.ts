@@ -42,6 +42,15 @@ export const argumentsFor = (program: string): ReadonlyArray<string> =>
     ? [...process.execArgv, program]
     : ["run", "-A", ...keepsPackages, ...importFlags(), program]
 
+/** The arguments that start this very process again. Throws if they are unknown, since a guess could grant more permissions. */
+export const ownArguments = (): ReadonlyArray<string> => {
+  if (process.versions.deno === undefined) return [...process.execArgv, ...process.argv.slice(1)]
+  const [first, ...rest] = commandLine()
+  if (first === undefined) throw new Error("Deno shows its command line only on Linux, and only with -A")
+  const mayAdd = first === "run" && !rest.some((word) => word.startsWith("--node-modules-dir"))
+  return [first, ...mayAdd ? keepsPackages : [], ...rest]
+}
+
 /** See `time/watchdog.ts`. */
 const keepLoopsStoppable = "--no-turboshaft-loop-unrolling"
 

@@ -17,7 +17,7 @@ import * as Catalogs from "../replicated/machine/catalog.ts"
 import { Replica, ReplicatedClient } from "../replicated/mod.ts"
 import { problemWithServices } from "../replicated/replica/commands/manyLeaders.ts"
 import { LocalPartition } from "../replicated/replica/LocalPartition.ts"
-import { TakesJobs } from "../services/workers.ts"
+import { HostCommand, TakesJobs, WorkInChild } from "../services/workers.ts"
 import { SqliteDisk } from "../storage/sqlite/serve.ts"
 import { Storage } from "../storage/Storage.ts"
 import {
@@ -43,6 +43,7 @@ import { hasActors, NodeServices, type Services } from "./services.ts"
 import { selfOf } from "./settings/load.ts"
 import type { Settings } from "./settings/settings.ts"
 import { Version } from "./version.ts"
+import * as WorkerProcess from "./WorkerProcess.ts"
 
 /** The parts of a node that a simulation varies beyond its settings: to reach rare paths soon, and to plant bugs. */
 export interface ServeParts {
@@ -181,10 +182,16 @@ export const routesOf = (options: Options, deferred: DeferredClient) =>
 
 /** The author's background work. It starts last, and stops first. */
 const singletonsOf = ({ settings, singletons }: Options) =>
-  singletons === undefined ? Layer.empty : Layer.effectDiscard(Replica.use(({ partition }) => {
+  singletons === undefined ? Layer.empty : Layer.effectDiscard(Effect.gen(function* () {
+    const [{ partition }, { self }] = [yield* Replica, yield* Members]
     // A campaign that waits in a spare cluster would outlast its own lease.
     const ready = partition instanceof LocalPartition ? partition.hasBuckets : undefined
-    return Effect.provideService(runSingletons(singletons, settings.node, ready), TakesJobs, settings.workers === "all")
+    const ownsProcess = (yield* HostCommand) === "serve"
+    const inChild = ownsProcess ? yield* WorkerProcess.make(`${self.host}:${self.clientPort}`) : undefined
+    yield* runSingletons(singletons, settings.node, ready).pipe(
+      Effect.provideService(TakesJobs, settings.workers === "all"),
+      Effect.provideService(WorkInChild, inChild),
+    )
   }))
 
 /**

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Context } from "effect"
+import { Context, type Effect } from "effect"
 
 /** The singletons that are workers. Their leases keep them apart, so every node starts them, without an election. */
 export const workers: WeakSet<object> = new WeakSet()
@@ -18,5 +18,14 @@ export const HostCommand: Context.Reference<"serve" | "work" | undefined> = Cont
   "serve" | "work" | undefined
 >(
   "@synod/synod/services/HostCommand",
+  { defaultValue: () => undefined },
+)
+
+/** Has a child process take the jobs of one name, until it is interrupted. If no child can start, it returns the reason. */
+export type WorkInChild = (job: string) => Effect.Effect<string>
+
+/** Only a node that owns its process can start a child. Default: none. */
+export const WorkInChild: Context.Reference<WorkInChild | undefined> = Context.Reference<WorkInChild | undefined>(
+  "@synod/synod/services/WorkInChild",
   { defaultValue: () => undefined },
 )

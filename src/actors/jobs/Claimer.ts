@@ -9,7 +9,7 @@
  */
 import { Array as Arr, Clock, Effect, Fiber, Order, Random } from "effect"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
-import type { Feed, Feeds } from "./Feed.ts"
+import type { Condition, Feed, Feeds } from "./Feed.ts"
 import { Lease } from "./Lease.ts"
 import type { Claim, Claimed, Demand } from "./procedures.ts"
 import type { Runner } from "./Runner.ts"
@@ -60,20 +60,23 @@ export class Claimer {
   private readonly feeds: Feeds
   private readonly runner: Runner
   private readonly node: string | null
+  private readonly mustStop: Condition
   private readonly clock: Clock.Clock
 
-  /** Runs until it is interrupted. The attempts go on after that. */
-  static readonly run = (runner: Runner, feeds: Feeds, node: string | null) =>
-    Effect.flatMap(Clock.Clock, (clock) => {
-      const claimer = new Claimer(runner, feeds, node, clock)
-      return Effect.forever(claimer.step())
-    })
+  /** Runs until it is interrupted, or the demands meet a condition. The attempts go on after that. */
+  static readonly run = Effect.fnUntraced(
+    function* (runner: Runner, feeds: Feeds, node: string | null, mustStop: Condition = () => false) {
+      const claimer = new Claimer(runner, feeds, node, mustStop, yield* Clock.Clock)
+      while (!mustStop(feeds.all.map(({ heard }) => heard))) yield* Effect.andThen(claimer.step(), Effect.yieldNow)
+    },
+  )
 
-  private constructor(runner: Runner, feeds: Feeds, node: string | null, clock: Clock.Clock) {
+  private constructor(runner: Runner, feeds: Feeds, node: string | null, mustStop: Condition, clock: Clock.Clock) {
     this.lines = feeds.all.map((feed) => ({ feed, after: "", check: undefined, restMs: minRestMs, ends: [] }))
     this.feeds = feeds
     this.runner = runner
     this.node = node
+    this.mustStop = mustStop
     this.clock = clock
   }
 
@@ -83,6 +86,8 @@ export class Claimer {
       yield* Effect.yieldNow
       this.feeds.news.closeUnsafe()
       for (const line of this.lines) this.endCheck(line)
+      // The answer to a claim may bring that news before the live query does.
+      if (this.mustStop(this.lines.map(({ feed }) => feed.demand))) return yield* Effect.sleep(minRestMs)
       const [line, ...rivals] = this.waitingLines()
       if (line === undefined) return yield* this.awaitNews()
       this.lines = [...this.lines.filter((other) => other !== line), line]

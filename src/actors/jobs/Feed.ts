@@ -15,7 +15,7 @@ import { keepAdopting } from "./legacy.ts"
 import { type Demand, type Source, sourceOf } from "./procedures.ts"
 import type { Work } from "./Work.ts"
 
-const noDemand: Demand = { isReady: false, suspectMs: null, running: 0, node: null, pausedUntilMs: null }
+const noDemand: Demand = { isReady: false, suspectMs: null, running: 0, node: null, losses: 0, pausedUntilMs: null }
 
 /** The pause before a live query that has failed begins again. */
 const resumeMs = 2000
@@ -97,9 +97,12 @@ export const openFeeds: (
   return { all, news }
 })
 
+/** A condition on the demands of all feeds. */
+export type Condition = (demands: ReadonlyArray<Demand>) => boolean
+
 /** Waits until the live demands meet a condition. Only one fiber may wait for a feed's news. */
 export const until = Effect.fnUntraced(
-  function* ({ all, news }: Feeds, isMet: (demands: ReadonlyArray<Demand>) => boolean) {
+  function* ({ all, news }: Feeds, isMet: Condition) {
     while (news.closeUnsafe(), !isMet(all.map(({ heard }) => heard))) yield* news.await
   },
 )

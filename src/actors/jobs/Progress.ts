@@ -65,6 +65,8 @@ export const Progress = Schema.Struct({
   /** How many attempts have begun, and how many of those were lost. */
   attempts: Schema.Natural,
   losses: Schema.Natural,
+  /** Present from a loss until an attempt has finished. */
+  isLost: Schema.optionalKey(Schema.Literal(true)),
   /** Only a suspect has it: for how long its next attempt must have a process to itself. See `Trials.ts`. */
   aloneMs: Schema.optionalKey(Schema.Natural),
   /** How often the lease of a suspect's last attempt was renewed, which tells at what age it was lost. */
@@ -115,3 +117,7 @@ export const turnOf = (
       return undefined
   }
 }
+
+/** Where a job stands among those that may harm the process of their next attempt. Stored rows have these keys too. */
+export const lossOf = (job: string, { isLost, losses, stage }: Progress): readonly [string, number] | undefined =>
+  isLost && stage._tag !== "Failed" ? [job, losses] : undefined

@@ -23,6 +23,7 @@ export class Trials {
   private occupants = 0
   private enteredMs = -Infinity
   private readonly vacant = Latch.makeUnsafe(true)
+  readonly awaitVacant: Effect.Effect<void> = this.vacant.await
   private readonly admission = Latch.makeUnsafe(true)
   private readonly oneAtATime = Semaphore.makeUnsafe(1)
   /** Tells the cluster that the attempt of the latest trial is no longer alone. */

@@ -155,16 +155,17 @@ function* lose(type: Type, outbox: Outbox, job: Begun, lease: Lease, now: Now): 
     return yield* end(type, outbox, changed(job, { losses }), ending, now)
   }
   yield* warn(job, `will run again, because ${error}`)
-  if (losses < limits.maxLosses - 1) return yield* makeReady(type, outbox, changed(job, { losses, error }), now)
+  const lost = changed(job, { losses, error, isLost: true })
+  if (losses < limits.maxLosses - 1) return yield* makeReady(type, outbox, lost, now)
   const aloneMs = aloneMsOf(lease, losses)
-  const suspect = changed(job, { losses, error, aloneMs, renewals: lease.renewals })
+  const suspect = changed(lost, { aloneMs, renewals: lease.renewals })
   const pauseMs = aloneMs > 0 ? 0 : staggerMsOf(type, outbox)
   return yield* pause(type, outbox, suspect, now.dateMs + pauseMs, now)
 }
 
 /** Takes the outcome of the attempt that holds the lease. */
 export function* settle(type: Type, outbox: Outbox, job: Begun, outcome: Outcome, now: Now): Program<Outbox> {
-  const { aloneMs: _, ...cleared } = job.progress
+  const { aloneMs: _, isLost: __, ...cleared } = job.progress
   if (cleared.stage._tag === "Stopping") return yield* end(type, outbox, job, cleared.stage.ending, now)
   switch (outcome._tag) {
     case "Ended":

@@ -22,6 +22,8 @@ export const Demand = Schema.Struct({
   running: Schema.Natural,
   /** The node on which the latest of those attempts runs. The other nodes take none. */
   node: Schema.NullOr(Schema.String),
+  /** The most losses of a job that has not finished an attempt since its latest loss. */
+  losses: Schema.Natural,
   /** The date at which the first pause ends. */
   pausedUntilMs: Schema.NullOr(Schema.Finite),
 })

@@ -67,11 +67,13 @@ export const demandOf = (observed: Outbox, job: string, partition: number): Dema
   const outbox = Table.unlocked(observed)
   const latest = Table.first(outbox, { index: "jobStates", prefix: [queueOf(job), "running"], reverse: true })
   const lease = leaseOf(begunIn(latest)?.progress)
+  const lost = begunIn(Table.first(outbox, { index: "jobLosses", prefix: [job], reverse: true }))
   return {
     isReady: firstIn(outbox, job, "ready") !== undefined,
     suspectMs: firstIn(outbox, job, "suspect")?.progress.aloneMs ?? null,
     running: Table.count(outbox, { index, prefix: [job, "running"] }),
     node: lease?.partition === partition ? lease.node : null,
+    losses: lost === undefined ? 0 : lost.progress.losses,
     pausedUntilMs: firstIn(outbox, job, "paused")?.progress.sinceMs ?? null,
   }
 }

@@ -10,6 +10,7 @@ import { Console, Effect } from "effect"
 import { makeDataDirectory, writing } from "../../internal/files.ts"
 import { saysKeyChanged } from "../../replicated/wire/wording.ts"
 import { defaultProtocol } from "../../serve/settings/settings.ts"
+import { parentVariable } from "../../serve/WorkerProcess.ts"
 import { filesOf } from "../../storage/sqlite/files.ts"
 import { printWords } from "../output.ts"
 import { lineOf, ofSoleNode } from "../preflight.ts"
@@ -54,7 +55,7 @@ const check = Effect.fnUntraced(function* ({ directory, migrate }: Options) {
 export const run = Effect.fnUntraced(function* (options: Options) {
   const directory = join(options.directory, nodeName)
   const hasDisk = existsSync(filesOf(directory).database)
-  const code = hasDisk
+  const code = hasDisk && process.env[parentVariable] === undefined
     ? yield* check(options)
     : yield* Effect.as(makeDataDirectory(options.directory, isData), undefined)
   // A timer of the program would keep this process alive.

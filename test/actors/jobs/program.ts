@@ -32,6 +32,8 @@ const Task = Job.make("Task", {
   timeout: Number(process.env.TIMEOUT_MS ?? 60_000),
   run: Effect.fnUntraced(function* (text, { attempt }) {
     yield* Effect.log(`attempt ${attempt} at ${text}`)
+    if (text === "exits") return process.exit(1)
+    if (text === "hangs") bugs.blocks?.(text)
     if (text === "quick" || attempt > 1) return
     yield* Effect.sleep(1)
     bugs[text]?.(text)
@@ -59,5 +61,6 @@ if (import.meta.main) {
   // An error that has nothing to do with any job.
   process.on("SIGUSR2", () => setTimeout(fail, 1, "unrelated"))
   setInterval(() => pooled.pop()?.(new Error("the pool has closed")), 50).unref()
+  if (process.env.OWN_PORT) Deno.listen({ hostname: "127.0.0.1", port: Number(process.env.OWN_PORT) })
   main({ services: process.env.OPEN ? [boss, door] : [boss] })
 }
