@@ -45,6 +45,12 @@ const malformed = new Closed({
 })
 
 /**
+ * The accepting side waits so many times as long for a silent peer. Only the connecting side can replace a connection, so an early
+ * end gains nothing. And a peer that has run a long handler can then send its result at once.
+ */
+const patience = 10
+
+/**
  * Passes the peer's datagrams to `deliver` until the connection ends. It ends when the peer closes it, sends something
  * that is not a frame, sends frames too fast, or falls silent. Fails with that reason.
  */
@@ -59,10 +65,10 @@ const receive = (
     const countBytes = bindMetric(metrics.bytes(peer, "in"), context)
     const isWithinRate = rateLimiter(settings.framesPerSecond, () => monotonicMs(clock))
     const problem = `more than ${settings.framesPerSecond} frames within a second`
-    const heartbeat = Heartbeat.start(timers, settings.heartbeatMs, {
+    const heartbeat = Heartbeat.start(timers, patience * settings.heartbeatMs, {
       // The connecting side pings, so this side hears from it without asking.
       beat: () => {},
-      silence: () => connection.close(new Closed({ end: "Silent", problem: "nothing was heard for three heartbeats" })),
+      silence: () => connection.close(new Closed({ end: "Silent", problem: "nothing was heard for 30 heartbeats" })),
     })
     connection.listen({
       sign: () => {

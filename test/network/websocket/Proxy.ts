@@ -8,7 +8,7 @@ import * as net from "node:net"
 export class Proxy {
   /** Everything that has passed, in either direction. */
   readonly passed: Array<string> = []
-  /** While true, it accepts all data and drops it silently. */
+  /** While true, it accepts all data and drops it silently, and passes on no end either. */
   swallows = false
   readonly #sockets = new Set<net.Socket>()
   readonly #server: net.Server
@@ -67,7 +67,7 @@ export class Proxy {
     from.on("error", () => {})
     from.on("close", () => {
       this.#sockets.delete(from)
-      to.destroy()
+      if (!this.swallows) to.destroy()
     })
   }
 }

@@ -95,6 +95,18 @@ describe("WebSocketNetwork: connections", () => {
       expect(yield* counted("synod_network_connections_total", { peer: "b", direction: "out" })).toBe(1)
     })))
 
+  it("still takes the datagrams of a peer that has stood still for six heartbeats", () =>
+    run(Effect.gen(function* () {
+      const { a, proxy } = yield* throughProxy
+      const received = yield* listening(a, "a")
+      const still = yield* connectAsB(a.url)
+      const before = proxy.passed.length
+      yield* until(() => proxy.passed.length >= before + 12)
+      still.say([["Speaker", "", "Listener", "", "result"]])
+      yield* Effect.raceFirst(until(() => received.length > 0), still.ended)
+      expect(received).toEqual(["result"])
+    })))
+
   it("a peer's new connection replaces the old one after its handshake", () =>
     run(Effect.gen(function* () {
       const a = yield* node("a", { peers })
