@@ -29,21 +29,33 @@ const claim = (bytes: number): void => {
 }
 
 /** Makes a function that takes the size of the heap at each check, and returns how much to claim. */
-export const claims = (): (usedBytes: number, hasStore: boolean) => number => {
+export const claims = (): (usedBytes: number, hasStore: boolean, wasCollected: boolean) => number => {
   let [limit, last, steps] = [slackBytes, 0, 0]
-  return (used, hasStore) => {
+  return (used, hasStore, wasCollected) => {
     const slack = Math.max(slackBytes, used / 3)
     if (used < 0.95 * last) [limit, steps] = [used + slack, 0]
-    // A collection that frees little goes unnoticed.
-    else if (steps === maxSteps) [limit, steps] = [used + slack / 3, 0]
+    // The collection has freed little, and another one right away would only stall the node.
+    else if (steps === maxSteps || (steps > 0 && wasCollected)) [limit, steps] = [used + slack / 3, 0]
     last = used
     return used > limit && (hasStore || isMiddling(used)) ? ++steps * stepBytes : 0
   }
 }
 
+/** Makes a function that says whether a full collection has ended since its last call. Only such a one finalizes objects. */
+const watchCollections = (): () => boolean => {
+  let isCollected = true
+  const registry = new FinalizationRegistry<void>(() => isCollected = true)
+  return () => {
+    if (!isCollected) return false
+    isCollected = false
+    registry.register({}, undefined)
+    return true
+  }
+}
+
 /** Has garbage collected sooner, until the result is called. */
 export const collectSooner = (hasStore: () => boolean): () => void => {
-  const next = claims()
-  const timer = setInterval(() => claim(next(oldBytes(), hasStore())), checkMs).unref()
+  const [next, wasCollected] = [claims(), watchCollections()]
+  const timer = setInterval(() => claim(next(oldBytes(), hasStore(), wasCollected())), checkMs).unref()
   return () => clearInterval(timer)
 }

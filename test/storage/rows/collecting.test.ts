@@ -4,7 +4,7 @@ import { claims } from "../../../src/storage/rows/collecting.ts"
 
 const prompts = (sizesMiB: ReadonlyArray<number>, hasStore = true) => {
   const next = claims()
-  return sizesMiB.map((size) => next(size * 2 ** 20, hasStore) > 0)
+  return sizesMiB.map((size) => next(size * 2 ** 20, hasStore, false) > 0)
 }
 
 it("a heap may grow by its slack after a collection", () => {
@@ -17,4 +17,13 @@ it("after a collection that freed nothing, it rests until the heap has grown, an
 
 it("without a store, it leaves small heaps and large ones alone", () => {
   expect(prompts([150, 200, 600], false)).toEqual([false, true, false])
+})
+
+it("asks for no second collection right after one that has freed little", () => {
+  const next = claims()
+  expect([false, true, false].map((wasCollected) => next(2 ** 28, true, wasCollected) > 0)).toEqual([
+    true,
+    false,
+    false,
+  ])
 })
