@@ -60,11 +60,15 @@ export const waitsDuring = Effect.fnUntraced(function* <E, R>(during: Effect.Eff
   return { failed: caller.length - answeredMs.length, caller, reader } satisfies Waits
 }, Effect.scoped)
 
-/** Whether no call has failed, and each wait was at most one run and the slack. A run that happens once excuses one stall. */
+/**
+ * Whether no call has failed, and each wait was at most one run and the slack. A run that happens once excuses one stall, and one
+ * for its brief first attempt. Other calls go on between the two.
+ */
 export const keepsBound = ({ caller, failed, reader }: Waits, { onceMs, runMs }: Toll): boolean => {
-  const late = [...caller, ...reader].filter(({ ms }) => ms > runMs + slackMs)
-  if (failed > 0 || late.length === 0) return failed === 0
-  const stallMs = Math.max(...late.map(({ fromMs, ms }) => fromMs + ms)) - Math.min(...late.map(({ fromMs }) => fromMs))
-  return onceMs > 0 && late.every(({ ms }) => ms <= onceMs + slackMs) &&
-    stallMs <= firstAttemptMs + onceMs + 2 * slackMs
+  const excusedMs = onceMs > 0 ? [onceMs, firstAttemptMs] : []
+  const isWithin = (waits: ReadonlyArray<Wait>) => {
+    const late = waits.filter(({ ms }) => ms > runMs + slackMs).toReversed()
+    return late.every(({ ms }, at) => ms <= (excusedMs[at] ?? 0) + slackMs)
+  }
+  return failed === 0 && isWithin(caller) && isWithin(reader)
 }

@@ -17,7 +17,7 @@ describe("The bound of a healthy actor", () => {
   it("allows no failed call", () => expect(keepsBound({ ...ofCaller(), failed: 1 }, slow)).toBe(false))
 
   it("allows an endless handler its time limit once, after its first attempt", () => {
-    const first = [{ fromMs: 0, ms: 260 }, { fromMs: 270, ms: 5050 }]
+    const first = [{ fromMs: 0, ms: 260 }, { fromMs: 520, ms: 5050 }]
     expect(keepsBound(ofCaller(...first), endless)).toBe(true)
     expect(keepsBound(ofCaller(...first, { fromMs: 20_000, ms: 150 }), endless)).toBe(false)
     expect(keepsBound(ofCaller({ fromMs: 0, ms: 5300 }), endless)).toBe(false)
