@@ -76,7 +76,7 @@ const refuseSettingsOfMain = Effect.fnUntraced(function* (given: Given) {
 })
 
 /** Runs the node that the settings describe, until it fails or is interrupted. */
-export const serve = Effect.fnUntraced(function* (sources: Sources) {
+export const serve = Effect.fnUntraced(function* (sources: Sources, command: "serve" | "dev" = "serve") {
   const parent = process.env[parentVariable]
   // It is no setting, and the processes that a job starts must not inherit it.
   delete process.env[parentVariable]
@@ -104,7 +104,7 @@ export const serve = Effect.fnUntraced(function* (sources: Sources) {
   return yield* Effect.gen(function* () {
     return yield* parent === undefined ? node : (yield* Child).run(settings, parent)
   }).pipe(
-    Effect.provideService(HostCommand, "serve"),
+    Effect.provideService(HostCommand, command),
     withFormat(settings),
     Effect.provide(Layer.provideMerge(telemetryOf(openTelemetry), logger)),
   )

@@ -8,7 +8,6 @@
 interface Modules {
   readonly "node:async_hooks": typeof import("node:async_hooks")
   readonly "node:buffer": typeof import("node:buffer")
-  readonly "node:child_process": typeof import("node:child_process")
   readonly "node:crypto": typeof import("node:crypto")
   readonly "node:http": typeof import("node:http")
   readonly "node:inspector": typeof import("node:inspector")

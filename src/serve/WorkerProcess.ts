@@ -4,10 +4,9 @@
  *
  * @module
  */
-import type { ChildProcess } from "node:child_process"
+import { type ChildProcess, spawn } from "node:child_process"
 import process from "node:process"
 import { Deferred, Effect, FiberHandle, Latch, Option, Queue, Schema, type Scope } from "effect"
-import { builtin } from "../internal/builtin.ts"
 import { messageOf } from "../internal/messageOf.ts"
 import { ownArguments, signalChild } from "../internal/program.ts"
 import type { WorkInChild } from "../services/workers.ts"
@@ -38,7 +37,7 @@ class Child {
       this.ended.openUnsafe()
     }
     this.events = events
-    this.handle = builtin("node:child_process").spawn(process.execPath, ownArguments(), {
+    this.handle = spawn(process.execPath, ownArguments(), {
       env: { ...process.env, [parentVariable]: address },
       stdio: ["ignore", "inherit", "inherit", "ipc"],
     })

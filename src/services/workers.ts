@@ -13,10 +13,10 @@ export const TakesJobs: Context.Reference<boolean> = Context.Reference<boolean>(
   defaultValue: () => true,
 })
 
+type Command = "serve" | "dev" | "work"
+
 /** The command whose process this is. A process that belongs to the program is never ended for a job. Default: none. */
-export const HostCommand: Context.Reference<"serve" | "work" | undefined> = Context.Reference<
-  "serve" | "work" | undefined
->(
+export const HostCommand: Context.Reference<Command | undefined> = Context.Reference<Command | undefined>(
   "@synod/synod/services/HostCommand",
   { defaultValue: () => undefined },
 )

@@ -10,7 +10,6 @@ import { Console, Effect } from "effect"
 import { makeDataDirectory, writing } from "../../internal/files.ts"
 import { saysKeyChanged } from "../../replicated/wire/wording.ts"
 import { defaultProtocol } from "../../serve/settings/settings.ts"
-import { parentVariable } from "../../serve/WorkerProcess.ts"
 import { filesOf } from "../../storage/sqlite/files.ts"
 import { printWords } from "../output.ts"
 import { lineOf, ofSoleNode } from "../preflight.ts"
@@ -55,7 +54,7 @@ const check = Effect.fnUntraced(function* ({ directory, migrate }: Options) {
 export const run = Effect.fnUntraced(function* (options: Options) {
   const directory = join(options.directory, nodeName)
   const hasDisk = existsSync(filesOf(directory).database)
-  const code = hasDisk && process.env[parentVariable] === undefined
+  const code = hasDisk
     ? yield* check(options)
     : yield* Effect.as(makeDataDirectory(options.directory, isData), undefined)
   // A timer of the program would keep this process alive.
@@ -71,5 +70,5 @@ export const run = Effect.fnUntraced(function* (options: Options) {
     electionTimeoutMin: "500 millis",
     electionTimeoutMax: "510 millis",
   }
-  return yield* serve({ flags, environment: process.env })
+  return yield* serve({ flags, environment: process.env }, "dev")
 })
