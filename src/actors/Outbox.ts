@@ -216,7 +216,9 @@ export const append = (outbox: Outbox, draft: Draft, nowMs: number, findLast: ty
 /** Removes an entry. If it was the first of its lane, the next one becomes due. */
 export const remove = (outbox: Outbox, entry: Entry, nowMs: number): Outbox => {
   const rest = Table.remove(outbox, keyOf(entry))
-  const next = entry.kind === "message" || entry.kind === "job" ? Table.first(rest, laneOf(entry)) : Option.none()
+  // Only the first of a lane is due. On disk, a search from the lane's start would read the rows that have just left it.
+  const range = entry.dueMs === null ? laneOf(entry) : { ...laneOf(entry), gt: keyOf(entry) }
+  const next = entry.kind === "message" || entry.kind === "job" ? Table.first(rest, range) : Option.none()
   if (Option.isNone(next) || next.value.number < entry.number) return rest
   return Table.set(rest, { ...next.value, dueMs: nowMs + throttleOf(next.value) })
 }

@@ -15,6 +15,7 @@ const proposal = (id: string, seen: number, others = {}) => ({
   isAlone: false,
   hasUpkeep: false,
   isFullOfRows: false,
+  sinceMs: 0,
   ...others,
 })
 

@@ -155,6 +155,15 @@ interface Step {
 /** Most readers want one row, and some want all. */
 const firstLimit = 2
 
+/** A longer row costs more than a seek, so a scan does not read it ahead. */
+const longRowLength = 2 ** 14
+
+/** How many pairs a scan has yielded, and whether the last one was long. */
+interface Yield {
+  count: number
+  isLong: boolean
+}
+
 /** One table in a store. */
 export class Base {
   readonly id: number
@@ -172,8 +181,8 @@ export class Base {
   /** While its table moves in, how many changes the last step has left. */
   private backlog: number | undefined
   private readonly spaces = new Map<string | undefined, string>()
-  /** How many pairs the last scan of each kind has yielded. */
-  private readonly lastScans = new Map<string, { count: number }>()
+  /** What the last scan of each kind has yielded. */
+  private readonly lastScans = new Map<string, Yield>()
   private readonly cache: RowCache
 
   constructor(id: number, store: RowStore, cache: RowCache) {
@@ -212,17 +221,19 @@ export class Base {
 
   /** A seek costs as much as thirty pairs. So a scan begins with as many as the last one of its kind has used. */
   *scan(interval: Interval, reverse: boolean, kind: string): Generator<Pair> {
-    const [{ step }, last, own] = [this, this.lastScans.get(kind), { count: 0 }]
+    const [{ step }, last, own] = [this, this.lastScans.get(kind), { count: 0, isLong: false }]
     this.lastScans.set(kind, own)
     for (
       let left: Interval | undefined = interval, limit = Math.min(firstLimit + (last ?? own).count, knobs.maxScanRows);
       left !== undefined;
       limit = Math.min(4 * limit, knobs.maxScanRows)
     ) {
+      if ((own.count > 0 ? own : last)?.isLong) limit = 1
       const { pairs, rest } = this.store.scan(left, limit, reverse)
       left = rest
       for (const pair of pairs) {
         own.count++
+        own.isLong = pair[1].length > longRowLength
         yield pair
         if (this.step !== step || this.isDropped) {
           throw new Error("a range was kept beyond its call; read it within the call")

@@ -120,6 +120,8 @@ export class Turns {
   })
   /** The latest slow run, and how long all have taken together. */
   private slow = { endMs: -Infinity, ms: 0, totalMs: 0 }
+  /** The time that the log needs for a small batch. It falls at once, and rises slowly. */
+  private usualLogMs = Infinity
   /** Until when a ticket has the turn. */
   private turnEndsMs = -Infinity
   private cancelOffer: (() => void) | undefined
@@ -163,6 +165,20 @@ export class Turns {
 
   rest(name: Class): void {
     this.wait(this.accounts[name], restMs)
+  }
+
+  /**
+   * Notes how long the log has taken for a batch. Long rows cost every node far more than their handlers' time, and only this
+   * shows it. So while clients are active, due rows rest for as long as they have delayed the log.
+   */
+  installed(ms: number, isFullOfRows: boolean): void {
+    const { calls, due, reads } = this.accounts
+    this.usualLogMs = Math.min(ms, this.usualLogMs + (isFullOfRows ? 0 : 1))
+    if (!isFullOfRows) return
+    const delayMs = ms - this.usualLogMs
+    const hasClients = this.nowMs() - ms - Math.max(calls.activeMs, reads.activeMs) < briefMs
+    // A single node decides without a look at its sockets, so there is always a rest.
+    this.wait(due, hasClients && delayMs >= slowMs ? Math.min(delayMs, briefMs) : restMs)
   }
 
   // Slow runs.

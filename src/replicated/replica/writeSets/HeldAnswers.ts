@@ -22,6 +22,8 @@ export interface Proposal {
   readonly hasUpkeep: boolean
   /** Whether its due rows have used up their slice. */
   readonly isFullOfRows: boolean
+  /** When it was proposed, by the scheduler's clock. */
+  readonly sinceMs: number
 }
 
 /** Invariant: each proposal was evaluated on top of the one before it, and the first on top of the installed state. */
@@ -55,6 +57,10 @@ export class HeldAnswers {
 
   get hasUpkeep(): boolean {
     return this.proposals.some(({ hasUpkeep }) => hasUpkeep)
+  }
+
+  get isFullOfRows(): boolean {
+    return this.proposals.some(({ isFullOfRows }) => isFullOfRows)
   }
 
   has(id: string): boolean {

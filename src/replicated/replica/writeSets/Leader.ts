@@ -138,7 +138,7 @@ export class Leader {
     const chosen = service && agendas.of(service).takeSlow()
     if (service && chosen) return { _tag: "SlowRow", service, row: chosen.row, runnable: chosen.runnable }
     if (service !== undefined) queue.wake()
-    return { _tag: "Quick", hasRows: turns.mayRun("due", this.wake) }
+    return { _tag: "Quick", hasRows: !this.held.isFullOfRows && turns.mayRun("due", this.wake) }
   }
 
   /** Does a slice of upkeep if one is due, and returns whether it has. If that needs a hold, it drops the evaluator. */
@@ -156,7 +156,7 @@ export class Leader {
   /** Takes the requests that may run. Returns `undefined` if there is nothing to propose. */
   private sliceFor({ agendas, evaluator }: Working, plan: Plan, hasUpkeep: boolean): Slice | undefined {
     const { held, holdsLog, with: { machine, queue, turns } } = this
-    // One slice of a backlog is under way at a time, unless calls take others along.
+    // One slice of a backlog is under way at a time.
     const hasRows = plan._tag !== "Quick" || (plan.hasRows && held.size === 0 && agendas.areBehind)
     const hasOtherWork = hasRows || hasUpkeep || holdsLog || queue.wantsTick || evaluator.hasNews
     const takesCalls = plan._tag === "SlowCall" ||
@@ -194,8 +194,8 @@ export class Leader {
   }
 
   /** Decided is not enough: the chain may still skip the write set. So only failures matter here, and the answers wait for `installed`. */
-  private submit(proposal: Omit<Proposal, "id" | "isAlone">): void {
-    const { held, holdsLog, with: { fork, machine, submit } } = this
+  private submit(proposal: Omit<Proposal, "id" | "isAlone" | "sinceMs">): void {
+    const { held, holdsLog, with: { fork, machine, submit, turns } } = this
     const { evaluation, evaluation: { writeSet, writeSet: { holdMs } }, hasUpkeep, isFullOfRows, requests } = proposal
     // A handler may have caught the error of a row that could not be read.
     if (machine.tables?.store.failure !== undefined) throw machine.tables.store.failure
@@ -204,7 +204,7 @@ export class Leader {
     const commands = toCommands(writeSet, held.lastId, this.partLength)
     const only = commands.length === 1 && !holdsLog ? commands[0] : undefined
     const isAlone = only === undefined || holdMs !== undefined
-    held.add({ id, evaluation, requests, isAlone, hasUpkeep, isFullOfRows })
+    held.add({ id, evaluation, requests, isAlone, hasUpkeep, isFullOfRows, sinceMs: turns.nowMs() })
     const onFailure = (cause: Cause.Cause<ProposeError>) => this.failed(id, cause, only === undefined)
     if (only !== undefined) submit(only, onFailure)
     else fork(Effect.matchCause(this.proposeUntilDecided(id, commands), { onSuccess: () => {}, onFailure }))
@@ -226,8 +226,7 @@ export class Leader {
     }
     this.resume()
     if (held.oldest?.hasUpkeep === true) turns.rest("upkeep")
-    // A single node decides without a look at its sockets.
-    if (held.oldest?.isFullOfRows === true) turns.rest("due")
+    if (held.oldest !== undefined) turns.installed(turns.nowMs() - held.oldest.sinceMs, held.oldest.isFullOfRows)
     held.release()
     if (holdMs === undefined) return
     limits.hold = { limitMs: holdMs - marginMs, isGranted: true }

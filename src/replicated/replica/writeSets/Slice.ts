@@ -13,9 +13,9 @@ import type { Prefetcher } from "../../machine/rows/StoredTables.ts"
 import { ofCall, type Runnable } from "../../machine/Runnable.ts"
 import type { ServiceInstance } from "../../machine/ServiceInstance.ts"
 import type { Draft, Request } from "../RequestQueue.ts"
-import { slowMs } from "../turns/Costs.ts"
+import { lightMs, slowMs } from "../turns/Costs.ts"
 import { nameOfRun } from "../turns/Overruns.ts"
-import { batchSliceMs, type Turns } from "../turns/Turns.ts"
+import { batchSliceMs, sliceMs, type Turns } from "../turns/Turns.ts"
 import type { Chosen } from "./Agenda.ts"
 import type { Agendas, Located } from "./Agendas.ts"
 
@@ -49,6 +49,7 @@ export class Slice implements Pace {
   /** The services whose due rows it has left for lack of time. */
   private readonly cut = new Set<ServiceInstance>()
   private readonly usedMs = { calls: 0, due: 0 }
+  private heavyRowsMs = 0
   /** The class whose time is running, and its run if that has begun. */
   private current: keyof Slice["usedMs"] = "calls"
   private running: Timed | undefined
@@ -78,9 +79,9 @@ export class Slice implements Pace {
     return this.with.turns.nowMs() - this.beganMs
   }
 
-  /** Whether due rows have used up their slice. */
+  /** Whether due rows have used up their slice. Only light rows need a long one to be worth a write to disk. */
   get isFullOfRows(): boolean {
-    return this.usedMs.due >= batchSliceMs
+    return this.usedMs.due >= batchSliceMs || this.heavyRowsMs >= sliceMs
   }
 
   order(services: ReadonlyArray<ServiceInstance>): ReadonlyArray<ServiceInstance> {
@@ -182,6 +183,7 @@ export class Slice implements Pace {
     if (running !== undefined) running.ms = ms
     if (running !== undefined && ms >= slowMs) this.hadSlowRun = true
     else this.usedMs[this.current] += ms
+    if (running !== undefined && this.current === "due" && ms >= lightMs && ms < slowMs) this.heavyRowsMs += ms
     this.running = undefined
     this.current = next
     this.lapMs = nowMs

@@ -1,0 +1,18 @@
+import { expect, it } from "vitest"
+import { restMs, Turns } from "../../../src/replicated/replica/turns/Turns.ts"
+
+/** The rest of due rows after a slice that took `ms` in a log that usually takes `usualMs`. */
+const restAfter = (usualMs: number, ms: number, hasClients: boolean) => {
+  const waits: Array<number> = []
+  const turns = new Turns({ nowMs: () => 1000, after: (ms) => (waits.push(ms), () => {}) })
+  if (hasClients) turns.used("calls", 1)
+  turns.installed(usualMs, false)
+  turns.installed(ms, true)
+  return waits
+}
+
+it("due rows rest for as long as they have delayed the log, but not for a slow network, or without clients", () => {
+  expect(restAfter(5, 105, true)).toEqual([100])
+  expect(restAfter(100, 105, true)).toEqual([restMs])
+  expect(restAfter(5, 105, false)).toEqual([restMs])
+})
