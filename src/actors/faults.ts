@@ -52,8 +52,10 @@ export const allowing = (entry: Outbox.Entry, allowance: Allowance): Outbox.Entr
   fault: { ...entry.fault ?? violated("an entry without a fault gets an allowance"), allowance },
 })
 
-export const warn = ({ actor, kind, procedure, service }: Outbox.Entry, problem: string): Effect.Effect<void> =>
-  Effect.logWarning(`the ${kind} ${service}.${procedure} from ${actor} ${problem}; see "synod messages list"`)
+export const warn = ({ actor, kind, procedure, service }: Outbox.Entry, problem: string): Effect.Effect<void> => {
+  const start = problem.slice(0, 2 * limits.maxErrorLength)
+  return Effect.logWarning(`the ${kind} ${service}.${procedure} from ${actor} ${start}; see "synod messages list"`)
+}
 
 export const reasonOf = (cause: Cause.Cause<unknown>): string =>
   Cause.prettyErrors(cause).map(({ message }) => message).join()

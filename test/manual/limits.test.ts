@@ -8,6 +8,7 @@ import * as files from "../../src/cli/files/limits.ts"
 import { knobs } from "../../src/internal/knobs.ts"
 import * as client from "../../src/replicated/client/limits.ts"
 import * as machine from "../../src/replicated/machine/limits.ts"
+import { maxDefectLength } from "../../src/replicated/machine/longDefects.ts"
 import * as replica from "../../src/replicated/replica/limits.ts"
 import * as server from "../../src/replicated/server/limits.ts"
 import * as wire from "../../src/replicated/wire/limits.ts"
@@ -32,6 +33,7 @@ const inCode = {
   "kept answers, one or all together": [standard.answersLength],
   "the answer of a read, or the changes of one call": [wire.maxAnswerBytes],
   "PBFT: the changes of one call": [wire.maxSignedChangesLength],
+  "the text of a defect; a longer one is cut": [maxDefectLength],
   "answers remembered by key": [standard.answersLength],
   "watches per connection": [replica.maxWatches],
   "live queries per connection": [replica.maxWatches],

@@ -51,6 +51,8 @@ export abstract class PendingRequest {
   lapse?(): void
   /** Notes that the node of an attempt is silent. Returns whether this request may be the cause, and must be waited for. */
   outwaitsSilence?(): boolean
+  /** Sends it in another session, if that is safe and would help. Returns whether it has. */
+  leaveFullSession?(): boolean
   /** Makes the request that cancels this one at the node, if there is one. */
   cancellation?(id: number): Request | undefined
 
@@ -87,6 +89,11 @@ export class SlidingWindow {
   /** How many have begun and not ended. */
   get size(): number {
     return this.next - this.oldest - this.endedEarly.size
+  }
+
+  /** Whether some have ended before an older one. */
+  get hasGaps(): boolean {
+    return this.endedEarly.size > 0
   }
 
   begin(): number {

@@ -9,7 +9,7 @@ import { InFlight } from "../../internal/InFlight.ts"
 import type { Timers } from "../../internal/time/Timers.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import * as View from "../../model/View.ts"
-import { AwaitLeader, type Request, type Response, Unwatch } from "../wire/messages.ts"
+import { AwaitLeader, fullSessionCode, type Request, type Response, Unwatch } from "../wire/messages.ts"
 import { isLast, isLive } from "../wire/watches.ts"
 import { TokenRefused } from "./errors.ts"
 import { type Attempt, InternalRequest, type PendingRequest } from "./PendingRequest.ts"
@@ -192,6 +192,7 @@ export class Route implements LinkUser {
         return this.askAgain(pending)
       case "Unavailable":
         if (response.isFinal === true) return pending.answer(response)
+        if (response.code === fullSessionCode && pending.leaveFullSession?.() === true) return
         if (response.isPause === true) return this.askLater(pending, `${link.address}: ${response.why}`)
         this.leave(link, `${link.address}: ${response.why}`, "busy")
         return this.askAgain(pending)

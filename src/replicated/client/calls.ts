@@ -199,8 +199,20 @@ export class PendingCall extends CallerRequest<Exit, CallError> {
     this.lane.sessions.forget(this)
     // The caller has gone, so the call must not take effect later. The next call tells the replicas that this one is
     // settled.
-    this.session?.calls.end(this.number)
+    this.endNumber()
     super.end()
+  }
+
+  override leaveFullSession(): boolean {
+    if (this.isInDoubt || this.session === undefined || !this.lane.sessions.retire(this.session)) return false
+    this.endNumber()
+    this.begin()
+    return true
+  }
+
+  private endNumber(): void {
+    if (this.session !== undefined) this.lane.sessions.settle(this.session, this.number)
+    this.session = undefined
   }
 
   protected giveUp(): void {
@@ -224,7 +236,7 @@ export class PendingCall extends CallerRequest<Exit, CallError> {
     const { procedure, service } = this.procedure
     if (this.session !== undefined) this.lane.sessions.expired(this.session)
     if (this.isInDoubt) return this.finish(Effect.fail(new SessionExpired({ service, procedure })))
-    this.session = undefined
+    this.endNumber()
     this.begin()
   }
 }
@@ -300,6 +312,8 @@ export class Sessions {
   private readonly route: Route
   private readonly after: Timers["after"]
   private current: Session | undefined
+  /** A full session that takes no more calls, and is closed after its last one. */
+  private retired: Session | undefined
   private opening: PendingRequest | undefined
   private waiting = new Set<PendingCall>()
   private cancelKeepAlive: () => void = () => {}
@@ -325,6 +339,26 @@ export class Sessions {
     this.waiting.delete(call)
   }
 
+  /**
+   * Takes a full session out of use, if a waiting call keeps it from settling later ones. Returns whether it is out of use. Only
+   * one is at a time, so that a client cannot take all the room for answers.
+   */
+  retire(session: Session): boolean {
+    if (session === this.current && session.calls.hasGaps && this.retired === undefined) {
+      this.leave()
+      this.retired = session
+    }
+    return session !== this.current
+  }
+
+  /** Ends the number of a call. */
+  settle(session: Session, number: number): void {
+    session.calls.end(number)
+    if (session !== this.retired || session.calls.size > 0) return
+    this.retired = undefined
+    this.route.ask(new InternalRequest((id) => Close({ id, session: session.name })))
+  }
+
   /** Leaves a session that the replicas no longer know. */
   expired(session: Session): void {
     if (session === this.current) this.leave()
@@ -348,6 +382,7 @@ export class Sessions {
   /** Stops opening a session or keeping it alive, without telling the replicas. */
   abandon(): void {
     this.opening?.end()
+    this.retired = undefined
     this.leave()
   }
 

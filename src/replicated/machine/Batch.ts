@@ -6,7 +6,15 @@
 import { Exit, Schema } from "effect"
 import { CheckedJson } from "../../model/Json.ts"
 import * as Message from "../../role/Message.ts"
-import type { Answered, Invalid, NoSession, Opened, Unavailable, Unknown } from "../wire/messages.ts"
+import {
+  type Answered,
+  fullSessionCode,
+  type Invalid,
+  type NoSession,
+  type Opened,
+  type Unavailable,
+  type Unknown,
+} from "../wire/messages.ts"
 import { Ticket } from "../wire/transactions.ts"
 import { Key } from "./IdempotencyCache.ts"
 import { Limits } from "./limits.ts"
@@ -174,15 +182,17 @@ export const tooManySessions: Answer = {
   why: "too many sessions are open; try again when some have ended",
 }
 
+const tooManyAnswers = "too many answers of this session are kept; settle some requests, or try again later"
+
+/** A leader's refusal. Where all nodes answer, the refusal must equal that of older versions. */
+export const sessionIsFull: Answer = { _tag: "Unavailable", why: tooManyAnswers, isPause: true, code: fullSessionCode }
+
 /** The answers to a call that is not applied, by the reason that its session or its key gives. */
 export const refusals: {
   readonly [Reason in "no session" | "too many answers" | "another's" | "reused" | "no room" | "omitted"]: Answer
 } = {
   "no session": { _tag: "NoSession" },
-  "too many answers": {
-    _tag: "Unavailable",
-    why: "too many answers of this session are kept; settle some requests, or try again later",
-  },
+  "too many answers": { _tag: "Unavailable", why: tooManyAnswers },
   "another's": {
     _tag: "Unavailable",
     why: "an earlier attempt has taken effect for another caller, so its answer is not shown",

@@ -17,6 +17,7 @@ import {
   done,
   type Entry,
   refusals,
+  sessionIsFull,
   takeDecoded,
   tooManySessions,
 } from "./Batch.ts"
@@ -280,7 +281,9 @@ export abstract class Evaluator extends MachineState {
     if (this.sessions.isBehind(session, this.nowMs, settled)) this.write({ _tag: "Used", session, settled })
     const known = this.sessions.find(session, request, this.limits, owner)
     if (typeof known !== "string") return { _tag: "Answered", exit: known, ageMs: 0 }
-    if (known !== "new") return refusals[known]
+    if (known === "too many answers" && isOnlyAtLeader(this, entry)) {
+      if (!this.sessions.isHeldUpBy(session, request, this.limits)) return sessionIsFull
+    } else if (known !== "new") return refusals[known]
     if (keys === undefined) return this.keepAnswer(session, this.schedule(entry, seed))
     const [remembered, fresh] = this.idempotencyCache.find(keys, this.nowMs, this.limits)
     if (typeof remembered === "string" && remembered !== "new") return refusals[remembered]

@@ -13,6 +13,7 @@ import { copyOf } from "../../model/Json.ts"
 import { isAnyJson } from "../../model/storable/collections.ts"
 import * as Storable from "../../model/storable/Storable.ts"
 import type { Key } from "../../model/table/Key.ts"
+import * as JsonLength from "../../model/JsonLength.ts"
 import * as SchemaCodec from "../../runtime/SchemaCodec.ts"
 import { Topics } from "../wire/watches.ts"
 import { accessOf, defectSchemaOf, keysOf, parseOptionsOf, propsOf, ReadOnly, TimeLimit } from "./annotations.ts"
@@ -157,10 +158,16 @@ const unshared = (
   return isShared ? { ...codec, decode: (input) => codec.decode(copyOf(input)) } : codec
 }
 
+/** A client gets only the text of a defect whose JSON is longer. */
+const maxDefectValueLength = 2 ** 20
+
 const defectOf = (rpc: Rpc.Any): Procedure["defect"] => {
   const schema = defectSchemaOf(rpc)
   const codec = schema && SchemaCodec.make(schema)
-  return (defect) => codec && Result.getOrUndefined(Result.try(() => ({ value: codec.encode(defect) })))
+  return (defect) => {
+    const encoded = codec && Result.getOrUndefined(Result.try(() => ({ value: codec.encode(defect) })))
+    return encoded !== undefined && JsonLength.of(encoded) <= maxDefectValueLength ? encoded : undefined
+  }
 }
 
 const procedureOf = (service: Any, rpc: Rpc.Any): Procedure => {

@@ -14,6 +14,7 @@ import { DueWork } from "./DueWork.ts"
 import { describeDefect } from "./EntryContext.ts"
 import type { Frame, Step } from "./Frame.ts"
 import type { Obstacles } from "./Obstacle.ts"
+import { shortenDefect } from "./longDefects.ts"
 import { checkOutcome, encodeError, encodeResult } from "./outcome.ts"
 import type { Compiled, OnDefect, Procedure } from "./Procedure.ts"
 import type { Body, Call, ProvidedByKey } from "./Service.ts"
@@ -159,7 +160,8 @@ export class ServiceInstance {
       const sealed = seal({ _tag: "Success", value: encodeResult(procedure, result) })
       this.commit(state, changes, frame, isSampled)
       return sealed
-    } catch (defect) {
+    } catch (thrown) {
+      const defect = frame.context.isReplayed ? thrown : shortenDefect(thrown)
       this.onDefect(fullName, defect)
       return seal({
         _tag: "Died",

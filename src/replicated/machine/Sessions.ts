@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { Schema } from "effect"
+import { Iterable, Schema } from "effect"
 import { InFlight } from "../../internal/InFlight.ts"
 import { violated } from "../../internal/invariant.ts"
 import * as JsonLength from "../../model/JsonLength.ts"
@@ -279,6 +279,18 @@ export class Sessions {
       if (guest === undefined && length > lengthOf(this.largest)) this.largest = other
     }
     return keepsFarMore() ? this.largest : undefined
+  }
+
+  /**
+   * Whether a full session takes a request all the same, because its client can settle no later one before it. That holds for
+   * all that were overtaken while an eighth of the room is free, and then for the oldest. Only a few sessions can be so large.
+   */
+  isHeldUpBy(id: string, request: number, { answersLength, answersPerSession }: Limits): boolean {
+    const session = this.open.get(id)
+    if (session === undefined || session.answers.size >= answersPerSession) return false
+    const hasRoom = request === session.settled || 8 * this.length < 7 * answersLength
+    return hasRoom && farMore * session.length >= answersLength &&
+      Iterable.some(session.answers.keys(), (other) => other > request)
   }
 
   /** Whether the answer to a request is kept. */

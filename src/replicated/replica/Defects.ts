@@ -9,6 +9,7 @@ import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { safely } from "../../internal/time/timeLimit.ts"
 import type { Evaluator } from "../machine/Evaluator.ts"
 import { maxDueRowsPerBatch } from "../machine/limits.ts"
+import { shortenDefect } from "../machine/longDefects.ts"
 import type { ServiceInstance } from "../machine/ServiceInstance.ts"
 
 const counted = (where: string): Metric.Counter<number> =>
@@ -48,7 +49,8 @@ export const make: Effect.Effect<Report, never, Scope.Scope> = Effect.gen(functi
     periods.set(where, period)
     return period
   }
-  const report: Report = (where, defect, outcome = "which changed nothing") => {
+  const report: Report = (where, thrown, outcome = "which changed nothing") => {
+    const defect = shortenDefect(thrown)
     counted(where).updateUnsafe(1, context)
     const nowMs = monotonicMs(clock)
     const period = periodOf(where, nowMs)

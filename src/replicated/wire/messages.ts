@@ -187,6 +187,9 @@ export type Leads = typeof Leads.Type
 export const RefusalCode = Schema.Literals(["NoRoom", "CallerChanged"])
 export type RefusalCode = typeof RefusalCode.Type
 
+/** The code of a refusal that only the client itself sees: the session of a call keeps too many answers. */
+export const fullSessionCode = "SessionFull"
+
 /**
  * Nothing was done, for the reason in `why`. This ends a watch. The client tries again, here or at another node, unless
  * `isFinal` says that this would not help.

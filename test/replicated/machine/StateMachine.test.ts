@@ -190,6 +190,8 @@ describe("StateMachine: sessions (Ongaro 6.3)", () => {
     expect(bench.call(session, "Counter.Add", { by: 1 }, { request: 2 })).toEqual({
       _tag: "Unavailable",
       why: expect.stringMatching(/too many answers/),
+      isPause: true,
+      code: "SessionFull",
     })
     expect(bench.call(session, "Counter.Add", { by: 1 }, { request: 2, settled: 1 })).toEqual(success(3))
   })
@@ -202,7 +204,12 @@ describe("StateMachine: sessions (Ongaro 6.3)", () => {
     bench.apply(Configure({ limits: { ...standard, answersLength } }))
     return bench
   }
-  const refused = { _tag: "Unavailable", why: expect.stringMatching(/too many answers/) }
+  const refused = {
+    _tag: "Unavailable",
+    why: expect.stringMatching(/too many answers/),
+    isPause: true,
+    code: "SessionFull",
+  }
 
   it("the answers of all sessions are limited in length, and so is the image, which must fit into one string", () => {
     const bench = withinLength(1000)

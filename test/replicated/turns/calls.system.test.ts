@@ -1,5 +1,5 @@
 import { expect, it } from "@effect/vitest"
-import { Clock, Duration, Effect, Exit, References, Schema, Stream } from "effect"
+import { Clock, Duration, Effect, Exit, Fiber, References, Schema, Stream } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { Actor, ReadOnly, TimeLimit, Transaction } from "@synod/synod"
 import { busyFor, TestCluster } from "@synod/synod/testing"
@@ -11,6 +11,8 @@ const Mill = Actor.make("Mill", {
   rpcs: RpcGroup.make(
     Rpc.make("Grind", { payload, success: Schema.Int }),
     Rpc.make("Spread", { payload }),
+    Rpc.make("Pour", { payload: { length: Schema.Int }, success: Schema.String }),
+    Rpc.make("Burst", { payload: { length: Schema.Int } }),
     Rpc.make("Hurry", { payload }).annotate(TimeLimit, "100 millis"),
     Rpc.make("Weigh", { payload, success: Schema.Int }).annotate(ReadOnly, true),
   ),
@@ -25,6 +27,8 @@ const server = Actor.implement(Mill, {
   handlers: {
     Grind: ({ ms }, mill) => Effect.andThen(spend(ms), mill.update((sacks) => sacks + 1)),
     Spread: (each) => Effect.forEach(Array(50).keys(), (n) => Mill.send(`${n}`).Grind(each), { discard: true }),
+    Pour: ({ length }) => Effect.succeed("x".repeat(length)),
+    Burst: ({ length }) => Effect.die(new Error("x".repeat(length))),
     Hurry: ({ ms }) => spend(ms),
     Weigh: ({ ms }, mill) => (weighings++, Effect.andThen(spend(ms), mill.state)),
   },
@@ -168,4 +172,22 @@ it.effect("more calls for a slow actor than a client sends at once do not hold u
       concurrency: 1500,
     })
     expect(Math.max(...yield* waitsBeside(burst, 10))).toBeLessThan(160)
+  }).pipe(onCluster))
+
+it.effect("long answers that pass the waiting calls of a slow actor fill no session for good", () =>
+  Effect.gen(function* () {
+    const at = yield* Mill.client
+    const burst = yield* Effect.forkChild(Effect.replicateEffect(at("bad").Grind({ ms: 60 }), 70, { concurrency: 70 }))
+    yield* Effect.sleep(300)
+    const poured = yield* Effect.replicateEffect(Effect.timed(Effect.asVoid(at("good").Pour({ length: 2e6 }))), 45)
+    expect(Math.max(...poured.map(([took]) => Duration.toMillis(took)))).toBeLessThan(400)
+    expect(Math.max(...yield* Fiber.join(burst))).toBe(70)
+  }).pipe(onCluster))
+
+it.effect("a defect with a huge message is cut, and says so", () =>
+  Effect.gen(function* () {
+    const text = yield* Effect.catchDefect((yield* Mill.client)("bad").Burst({ length: 3e6 }), (e) =>
+      Effect.succeed(`${e}`))
+    expect(`${text}`.length).toBeLessThan(66_000)
+    expect(text).toContain("cut from 3000000 characters")
   }).pipe(onCluster))

@@ -8,8 +8,8 @@ export const slip: Slip = {
   hint: { service: "key-value" },
   edits: [{
     file: "src/replicated/client/calls.ts",
-    from: "this.session?.calls.end(this.number)",
-    to: "for (let n = this.session?.calls.oldest ?? 0; n <= this.number; n++) this.session?.calls.end(n)",
+    from: "session.calls.end(number)",
+    to: "for (let n = session.calls.oldest; n <= number; n++) session.calls.end(n)",
   }],
   witness: onSite(Effect.fnUntraced(function* (site) {
     const { run, wire } = yield* connect(site)
