@@ -213,6 +213,9 @@ const keepTo = Effect.fnUntraced(function* (link: Link, { any, leader }: Nodes, 
   }
 })
 
+/** The procedures that Synod adds to a service, such as those for workers. */
+const isOfSystem = (procedure: string): boolean => procedure.startsWith("_")
+
 const lanesTo = ({ any, leader }: Nodes, deadlines: Deadlines<Expiring>, after: Timers["after"]) => {
   const makeLane = (route: Route): Lane => ({
     route,
@@ -230,10 +233,13 @@ const lanesTo = ({ any, leader }: Nodes, deadlines: Deadlines<Expiring>, after: 
   const staleQueries = new Lanes(withSpares(any))
   // A node passes on the requests of its guests. They must not hold up its other ones, or fill their session.
   const guests = withSpares(leader)()
-  const lanes = () => [guests, ...calls.all, ...queries.all, ...staleQueries.all, ...allSpares]
-  const laneOf = ({ guest, payload, service }: Procedure, own: Lanes): Lane => {
+  // A worker that could not renew its leases would lose its attempts.
+  const system = new Lanes(() => makeLane(leader))
+  const lanes = () => [guests, ...system.all, ...calls.all, ...queries.all, ...staleQueries.all, ...allSpares]
+  const laneOf = ({ guest, payload, procedure, service }: Procedure, own: Lanes): Lane => {
     if (guest !== undefined) return own === staleQueries ? { ...guests, route: any } : guests
-    return service === Transactions.service ? own.forTransaction(JsonLength.of(payload)) : own.forPlain
+    if (isOfSystem(procedure) && own !== staleQueries) return system.withoutWait(JsonLength.of(payload))
+    return service === Transactions.service ? own.withoutWait(JsonLength.of(payload)) : own.forPlain
   }
   return { calls, queries, staleQueries, lanes, laneOf }
 }

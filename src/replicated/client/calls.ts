@@ -62,18 +62,19 @@ export interface Procedure extends Caller {
 type Resume<A, E> = (outcome: Effect.Effect<A, E>) => void
 
 /** A request with a caller and a deadline. */
-abstract class CallerRequest<A, E> extends PendingRequest implements QueuedRequest {
+abstract class CallerRequest<A, E> extends PendingRequest implements QueuedRequest, Movable {
   turn: number | undefined
   readonly length: number
   protected readonly procedure: Procedure
-  protected readonly lane: Lane
+  protected lane: Lane
+  private wasAnswered = false
   private readonly resume: Resume<A, E>
 
   constructor(procedure: Procedure, lane: Lane, resume: Resume<A, E>) {
     super()
     this.length = JsonLength.of(procedure.payload)
     this.procedure = procedure
-    this.lane = lane.spares?.choose(lane, procedure, this.length) ?? lane
+    this.lane = lane.spares?.choose(lane, procedure, this) ?? lane
     this.resume = resume
   }
 
@@ -83,6 +84,16 @@ abstract class CallerRequest<A, E> extends PendingRequest implements QueuedReque
     return Effect.sync(() => this.end())
   }
 
+  get isWaiting(): boolean {
+    return this.turn === undefined && !this.isOver
+  }
+
+  moveTo(lane: Lane): void {
+    this.lane.limiter.leave(this)
+    this.lane = lane
+    lane.limiter.enter(this)
+  }
+
   /** Sends the request, when its turn has come. */
   abstract begin(): void
   protected abstract take(answer: Answer): void
@@ -90,6 +101,7 @@ abstract class CallerRequest<A, E> extends PendingRequest implements QueuedReque
   protected abstract giveUp(): void
 
   answer(answer: Answer): void {
+    this.wasAnswered = true
     this.lane.limiter.answered()
     this.take(answer)
   }
@@ -100,9 +112,10 @@ abstract class CallerRequest<A, E> extends PendingRequest implements QueuedReque
 
   /** Ends the request because its caller has gone. */
   override end(): void {
-    if (!this.isOver) this.lane.onLeave?.()
+    const wasOver = this.isOver
     super.end()
     this.lane.limiter.leave(this)
+    if (!wasOver) this.lane.onLeave?.(this.wasAnswered)
   }
 
   /** Gives the caller the outcome. */
@@ -443,9 +456,16 @@ export interface Lane {
   readonly limiter: InFlightLimiter
   readonly sessions: Sessions
   /** Other lanes that a request may use when this one is full. */
-  readonly spares?: { readonly choose: (usual: Lane, procedure: Procedure, length: number) => Lane }
-  /** Set on a spare lane. Called when its request ends. */
-  readonly onLeave?: () => void
+  readonly spares?: { readonly choose: (usual: Lane, procedure: Procedure, request: Movable) => Lane }
+  /** Set by `spares`, for one request. Called when that ends. */
+  readonly onLeave?: (wasAnswered: boolean) => void
+}
+
+/** A request that may change its lane for as long as it has not begun. */
+export interface Movable {
+  readonly length: number
+  readonly isWaiting: boolean
+  readonly moveTo: (lane: Lane) => void
 }
 
 /** The lanes for one kind of request. Nearly every client needs only the first. */
@@ -467,8 +487,8 @@ export class Lanes {
     return this.another()
   }
 
-  /** A request of a transaction must not wait here, because the requests ahead of it may wait for its locks. */
-  forTransaction(length: number): Lane {
+  /** The lane for a request that must not wait here. Those ahead of a transaction's may wait for its locks. */
+  withoutWait(length: number): Lane {
     for (const lane of this.all) if (lane.limiter.startsAtOnce(length)) return lane
     return this.another()
   }

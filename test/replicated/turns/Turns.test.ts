@@ -1,4 +1,5 @@
 import { expect, it } from "vitest"
+import { Backlog } from "../../../src/replicated/replica/turns/Backlog.ts"
 import { restMs, Turns } from "../../../src/replicated/replica/turns/Turns.ts"
 
 /** The rest of due rows after a slice that took `ms` in a log that usually takes `usualMs`. */
@@ -16,3 +17,19 @@ it("due rows rest for as long as they have delayed the log, but not for a slow n
   expect(restAfter(100, 105, true)).toEqual([restMs])
   expect(restAfter(5, 105, false)).toEqual([restMs])
 })
+
+it.for([[0.1, 0], [10, 65]] as const)(
+  "of 65 runs of %d ms for one actor, %i make way in their connection",
+  ([ms, count]) => {
+    const turns = new Turns({ nowMs: () => 0, after: () => () => {} })
+    const backlog = new Backlog({ turns, isSlow: () => false, wake: () => {} })
+    const [runnable, reported] = [{ procedure: "Run", actor: "busy", limitMs: 5000 }, new Set()]
+    const push = (n: number) => backlog.push({ runnable, onSetAside: () => reported.add(n) })
+    for (let n = 0; n < 64; n++) push(n)
+    turns.ran(runnable, ms)
+    backlog.takeNext()
+    push(64)
+    backlog.takeNext()
+    expect(reported.size).toBe(count)
+  },
+)

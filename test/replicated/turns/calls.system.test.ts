@@ -1,7 +1,7 @@
 import { expect, it } from "@effect/vitest"
 import { Clock, Duration, Effect, Exit, Fiber, References, Schema, Stream } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
-import { Actor, ReadOnly, TimeLimit, Transaction } from "@synod/synod"
+import { Actor, ReadOnly, ReplicatedClient, TimeLimit, Transaction } from "@synod/synod"
 import { busyFor, TestCluster } from "@synod/synod/testing"
 
 const payload = { ms: Schema.Finite }
@@ -190,4 +190,16 @@ it.effect("a defect with a huge message is cut, and says so", () =>
       Effect.succeed(`${e}`))
     expect(`${text}`.length).toBeLessThan(66_000)
     expect(text).toContain("cut from 3000000 characters")
+  }).pipe(onCluster))
+
+it.effect("a burst for a healthy actor passes a full client whole, and so does the request of a worker", () =>
+  Effect.gen(function* () {
+    const [at, client] = [yield* Mill.client, yield* ReplicatedClient]
+    const burst = (key: string, ms: number, count: number) =>
+      Effect.replicateEffect(Effect.exit(at(key).Grind({ ms })), count, { concurrency: count })
+    yield* Effect.andThen(Effect.forkChild(burst("bad", 60, 1500)), Effect.sleep(500))
+    const ofWorker = Effect.exit(client.call({ service: "Mill", procedure: "_renew", payload: {} }))
+    const [took, [exits]] = yield* Effect.timed(Effect.all([burst("good", 0, 200), ofWorker]))
+    expect(exits.every(Exit.isSuccess)).toBe(true)
+    expect(Duration.toMillis(took)).toBeLessThan(1000)
   }).pipe(onCluster))

@@ -20,7 +20,7 @@ export interface Item {
   readonly runnable: Runnable
   /** How many light runs like that one it makes in one turn. Default: 1. */
   readonly runs?: number
-  /** Called when its lane is set aside, perhaps not for the first time. */
+  /** Called when its lane is set aside, or will take long. That may happen more than once. */
   readonly onSetAside?: (() => void) | undefined
 }
 
@@ -41,6 +41,8 @@ export class Backlog<A extends Item> {
   private readonly queue: FairQueue<A>
   /** The lanes that have got a turn, and have not used it yet. */
   private readonly called = new Set<Lane<A>>()
+  /** The lanes that have had more heavy items than a slice takes. */
+  private readonly long = new WeakSet<Lane<A>>()
   private blocked: Array<Lane<A>> = []
   private readonly with: Dependencies<A>
 
@@ -142,6 +144,7 @@ export class Backlog<A extends Item> {
       const lane = queue.peek()
       if (lane === undefined) break
       const { item } = lane.first
+      if (this.noteIfLong(lane)) continue
       if (this.with.isBlocked?.(item)) this.blocked.push(lane)
       else if (!this.with.isSlow(item)) return lane
       else this.with.turns.awaitTurn({ runnable: item.runnable, offer: () => this.offer(lane) })
@@ -153,11 +156,28 @@ export class Backlog<A extends Item> {
   private enqueue(item: A): void {
     const name = this.laneOf(item)
     this.queue.push(name, item)
-    if (item.onSetAside !== undefined && this.queue.laneOf(name)?.place === undefined) item.onSetAside()
+    if (item.onSetAside === undefined) return
+    const lane = this.queue.laneOf(name)
+    if (lane?.place === undefined || this.long.has(lane)) item.onSetAside()
+  }
+
+  /** A connection has only so many requests under way. Those of one busy actor must not keep out all others. */
+  private noteIfLong(lane: Lane<A>): boolean {
+    const { first: { item: { onSetAside, runnable } }, size } = lane
+    if (onSetAside === undefined || size === 1 || this.long.has(lane)) return false
+    const ms = this.with.turns.costs.of(runnable)
+    if (ms < lightMs || size * ms < batchSliceMs) return false
+    this.long.add(lane)
+    this.report(lane)
+    return true
   }
 
   private setAside(lane: Lane<A>): void {
     this.queue.suspend(lane)
+    this.report(lane)
+  }
+
+  private report(lane: Lane<A>): void {
     for (const { onSetAside } of this.queue.itemsOf(lane)) {
       if (onSetAside === undefined) break
       onSetAside()
