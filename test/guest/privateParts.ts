@@ -1,6 +1,7 @@
 /** A check for each private part of Effect and Deno that Synod uses. They need no test runner, so any Effect can run them. */
 import assert from "node:assert/strict"
 import { AsyncLocalStorage, AsyncResource, executionAsyncResource } from "node:async_hooks"
+import { Socket } from "node:net"
 import { runInNewContext } from "node:vm"
 import {
   Cause,
@@ -24,7 +25,7 @@ import { PersistedQueue } from "effect/persistence"
 import { Rpc, RpcClient, RpcMiddleware } from "effect/rpc"
 import { keepsSuspensions, releaseSuspensions } from "../../src/internal/private/deno.ts"
 import { makeCatchStop } from "../../src/internal/private/denoStops.ts"
-import { wrapTimers } from "../../src/internal/private/denoTimers.ts"
+import { wrapEmitters, wrapTimers } from "../../src/internal/private/denoCallbacks.ts"
 import * as Private from "../../src/internal/private/effect.ts"
 import { within } from "../../src/internal/time/timeLimit.ts"
 import { nameOf } from "../../src/model/storable/collections.ts"
@@ -214,6 +215,12 @@ export const privateParts: Record<string, () => unknown> = {
     const fired = [new Promise((resolve) => setTimeout(resolve)), new Promise((resolve) => setImmediate(resolve))]
     for (const undo of undos) undo()
     assert((await Promise.all(fired)).every((value) => value === "wrapped"))
+  },
+  "Deno: the setup of emitters": () => {
+    const undo = wrapEmitters(() => () => "wrapped")
+    const socket = new Socket()
+    undo()
+    assert.deepEqual([socket.emit("unheard"), new Socket().emit("unheard")], ["wrapped", false])
   },
   "Deno: the variables of the asynchronous context": async () => {
     assert(keepsSuspensions)

@@ -48,7 +48,7 @@ export const rooms: ReadonlyArray<Room> = [
       /^src\/internal\/(bindMetric|codeOf|compiled|counted|escape|InFlight|IntervalTree|invariant|knobs|lazy|memoize|messageOf|options|private\/effect|redacted|Rows|TaggedError|utf8)\.ts$/,
     pure: true,
   }),
-  room("modules of Node", [], { files: /^src\/internal\/(builtin|private\/deno(Stops|Timers)?)\.ts$/ }),
+  room("modules of Node", [], { files: /^src\/internal\/(builtin|private\/deno(Stops|Callbacks)?)\.ts$/ }),
   room("internal/time", ["modules of Node"]),
   room("encodings", ["modules of Node"], { files: /^src\/internal\/(hashes|structuredText)\.ts$/ }),
   room("closures", ["modules of Node"], { files: /^src\/internal\/closure\.ts$/ }),

@@ -10,7 +10,7 @@
 import { Cause, Clock, Context, Deferred, Effect, Fiber, type Scope } from "effect"
 import { builtin } from "../../internal/builtin.ts"
 import { once } from "../../internal/memoize.ts"
-import { type Callback, wrapTimers } from "../../internal/private/denoTimers.ts"
+import { type Callback, wrapEmitters, wrapTimers } from "../../internal/private/denoCallbacks.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 
@@ -25,10 +25,15 @@ const afterwardsMs = 60_000
 let running = 0
 let latest: { readonly isRecent: () => boolean; readonly log: Blame } | undefined
 
+/** The latest error that has left an event of an attempt. */
+let ofEvent: { readonly error: unknown; readonly blame: Blame } | undefined
+
+const blameOfEvent = (error: unknown): Blame | undefined => ofEvent?.error === error ? ofEvent?.blame : undefined
+
 /** A listener for uncaught exceptions would keep all of them from ending the process. So there is one only for an attempt's. */
 const monitor = (error: unknown, origin: string): void => {
   const mayBeOfJob = origin === "unhandledRejection" && (running > 0 || latest?.isRecent() === true)
-  const blame = current().getStore() ?? (mayBeOfJob ? latest?.log : undefined)
+  const blame = current().getStore() ?? blameOfEvent(error) ?? (mayBeOfJob ? latest?.log : undefined)
   if (blame === undefined) return
   builtin("node:process").once("uncaughtException", () => {})
   blame(error)
@@ -60,6 +65,27 @@ const guarded = (callback: Callback): Callback => {
   }
 }
 
+/** The events of sockets and pipes may come in no context, so they count for the attempt that has made their emitter. */
+const traced = (emit: Callback): Callback => {
+  const blame = current().getStore()
+  if (blame === undefined) return emit
+  return function (...given) {
+    try {
+      return Reflect.apply(emit, this, given)
+    } catch (error) {
+      ofEvent = { error, blame }
+      throw error
+    }
+  }
+}
+
+/** Otherwise nothing would say why the process has ended. */
+const onExit = (): void => {
+  if (current().getStore() !== undefined) {
+    console.error('a job has called exit; "synod queues list" will show its lost attempt')
+  }
+}
+
 /** Deno calls the listeners of `AbortSignal.timeout` in no context, so an attempt's signal gets a plain timer. Returns a function that undoes this. */
 const guardSignals = (): () => void => {
   const original = AbortSignal.timeout
@@ -76,11 +102,11 @@ const guardSignals = (): () => void => {
 }
 
 const listen = (): () => void => {
-  const process = builtin("node:process").on("uncaughtExceptionMonitor", monitor)
-  const timers = "Deno" in globalThis ? [...wrapTimers(guarded), guardSignals()] : []
+  const process = builtin("node:process").on("uncaughtExceptionMonitor", monitor).on("exit", onExit)
+  const wrapped = "Deno" in globalThis ? [...wrapTimers(guarded), wrapEmitters(traced), guardSignals()] : []
   return () => {
-    process.off("uncaughtExceptionMonitor", monitor)
-    for (const undo of timers) undo()
+    process.off("uncaughtExceptionMonitor", monitor).off("exit", onExit)
+    for (const undo of wrapped) undo()
   }
 }
 
@@ -98,7 +124,7 @@ export const catchStrays: Effect.Effect<unknown, never, Scope.Scope> = Effect.ac
     Effect.sync(() => {
       if (--own.count > 0) return
       own.stop()
-      listening = latest = undefined
+      listening = latest = ofEvent = undefined
     }),
 )
 

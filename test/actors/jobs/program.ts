@@ -1,4 +1,5 @@
 /** A program whose job has the bugs that a test names. */
+import { spawn } from "node:child_process"
 import { createReadStream } from "node:fs"
 import { Socket } from "node:net"
 import { setInterval, setTimeout as setNodeTimeout } from "node:timers"
@@ -23,6 +24,7 @@ const bugs: Record<string, (text: string) => unknown> = {
   imported: (text) => setNodeTimeout(fail, 1, text),
   signal: (text) => AbortSignal.timeout(1).addEventListener("abort", () => fail(text)),
   socket: (text) => new Socket().setTimeout(1, () => fail(text)),
+  pipe: (text) => spawn("echo").stdout.on("data", () => fail(text)),
   blocks: () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0),
   event: (text) => createReadStream(`/no/such/${text}`),
 }

@@ -21,7 +21,7 @@ const startNode = async (env: Record<string, string> = {}) => {
 
 it("an error that escapes from an attempt ends its job, and any other still ends the node", async () => {
   const { give, node } = await startNode()
-  for (const bug of ["promise", "timeout", "immediate", "imported", "signal", "socket", "event"]) {
+  for (const bug of ["promise", "timeout", "immediate", "imported", "signal", "socket", "pipe", "event"]) {
     await give(bug)
     await node.printed(new RegExp(`${bug}: .*${bug}`))
   }

@@ -1,6 +1,6 @@
 /**
- * A part of Deno that Synod uses although Deno does not promise it: the fields in which its timers keep their callbacks.
- * Replacing the global `setTimeout` would miss whoever imports it from `node:timers`.
+ * Parts of Deno that Synod uses although Deno does not promise them: the fields in which its timers keep their callbacks, and the
+ * function that sets up each emitter. Replacing the global `setTimeout` would miss whoever imports it from `node:timers`.
  *
  * @module
  */
@@ -28,4 +28,22 @@ const intercept = (timer: Disposable, field: string, wrap: Wrap): () => void => 
 export const wrapTimers = (wrap: Wrap): ReadonlyArray<() => void> => {
   const { setImmediate, setTimeout } = builtin("node:timers")
   return [intercept(setTimeout(() => {}), "_onTimeout", wrap), intercept(setImmediate(() => {}), "_onImmediate", wrap)]
+}
+
+/** Wraps `emit` of each emitter as it is made. Returns the function that ends this. */
+export const wrapEmitters = (wrap: Wrap): () => void => {
+  const { EventEmitter } = builtin("node:events")
+  const original: Callback = Reflect.get(EventEmitter, "init")
+  function init(this: object, ...args: ReadonlyArray<unknown>): unknown {
+    const prototype: { readonly emit: Callback } = Object.getPrototypeOf(this)
+    const value = wrap(prototype.emit)
+    if (value !== prototype.emit && "emit" in this && !Object.hasOwn(this, "emit")) {
+      Object.defineProperty(this, "emit", { value, configurable: true, writable: true })
+    }
+    return Reflect.apply(original, this, args)
+  }
+  Reflect.set(EventEmitter, "init", init)
+  return () => {
+    if (Reflect.get(EventEmitter, "init") === init) Reflect.set(EventEmitter, "init", original)
+  }
 }
