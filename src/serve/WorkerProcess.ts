@@ -1,5 +1,5 @@
 /**
- * The child process in which a node runs jobs that may have ended or blocked another process. It has the node's command line,
+ * The child process in which a node runs jobs while it must not risk its own. It has the node's command line,
  * and so its program and its settings. `cli/work/child.ts` is the other end.
  *
  * @module
@@ -9,7 +9,7 @@ import process from "node:process"
 import { Deferred, Effect, FiberHandle, Latch, Option, Queue, Schema, type Scope } from "effect"
 import { messageOf } from "../internal/messageOf.ts"
 import { ownArguments, signalChild } from "../internal/program.ts"
-import type { WorkInChild } from "../services/workers.ts"
+import type { Isolation } from "../services/workers.ts"
 
 /** Only such a child has this variable. It holds the address at which its node serves clients. */
 export const parentVariable = "SYNOD_WORKER_OF"
@@ -45,6 +45,10 @@ class Child {
     this.handle.on("message", (message) => message === heartbeat && Queue.offerUnsafe(events, "alive"))
   }
 
+  get pid(): number | undefined {
+    return this.handle.pid
+  }
+
   /** Waits for its next heartbeat. */
   isAlive(withinMs: number): Effect.Effect<boolean> {
     return Effect.map(Effect.timeoutOption(Queue.take(this.events), withinMs), Option.contains("alive"))
@@ -57,7 +61,8 @@ class Child {
 
   get stop(): Effect.Effect<void> {
     return Effect.gen({ self: this }, function* () {
-      signalChild(this.handle, "SIGTERM")
+      // It may have got a signal together with its node, and a second one would end it at once.
+      if (this.handle.connected) this.handle.disconnect()
       yield* Effect.timeoutOption(Effect.interruptible(this.ended.await), stopMs)
       signalChild(this.handle, "SIGKILL")
     })
@@ -70,7 +75,7 @@ const start = Effect.fnUntraced(function* (address: string) {
 })
 
 /** Keeps one child at work for as long as a job needs it. Until then it starts none. */
-export const make: (address: string) => Effect.Effect<WorkInChild, never, Scope.Scope> = Effect.fnUntraced(
+export const make: (address: string) => Effect.Effect<Isolation["workInChild"], never, Scope.Scope> = Effect.fnUntraced(
   function* (address) {
     /** Each job learns why no child could start. */
     const jobs = new Map<string, Deferred.Deferred<string>>()
@@ -78,6 +83,7 @@ export const make: (address: string) => Effect.Effect<WorkInChild, never, Scope.
     const retired = yield* FiberHandle.make()
     const supervise = Effect.fnUntraced(function* (child: Child) {
       if (!(yield* child.isAlive(startMs))) return yield* Effect.fail(`it ended, or did not reach ${address}`)
+      yield* Effect.logInfo(`has started process ${child.pid} for jobs`)
       do child.assign([...jobs.keys()])
       while (yield* child.isAlive(silenceMs))
       if (child.ended.isOpen()) return

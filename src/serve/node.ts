@@ -17,7 +17,7 @@ import * as Catalogs from "../replicated/machine/catalog.ts"
 import { Replica, ReplicatedClient } from "../replicated/mod.ts"
 import { problemWithServices } from "../replicated/replica/commands/manyLeaders.ts"
 import { LocalPartition } from "../replicated/replica/LocalPartition.ts"
-import { HostCommand, TakesJobs, WorkInChild } from "../services/workers.ts"
+import { HostCommand, Isolation, TakesJobs } from "../services/workers.ts"
 import { SqliteDisk } from "../storage/sqlite/serve.ts"
 import { Storage } from "../storage/Storage.ts"
 import {
@@ -180,17 +180,29 @@ export const routesOf = (options: Options, deferred: DeferredClient) =>
     ? Effect.service(OwnRoutes)
     : Effect.flatMap(Effect.flatten(RouterModule), ({ makeRouter }) => makeRouter(options, deferred))
 
+/** A job may block its node, so the leader comes last. Clients tend to use the first member. */
+const rankOf = ({ book, self }: MembersService, leader: string | undefined): number =>
+  book.listed.filter(({ id }) => id !== leader && (id > self.id || self.id === leader)).length
+
+const isolationOf = Effect.fnUntraced(function* (reach: Reach) {
+  const [members, { status }] = [yield* Members, yield* ReplicatedLog]
+  return {
+    arePeersUp: yield* PeerStatus.makePing(() => othersOf(members), withinCluster(reach, members.identity)),
+    rank: Effect.map(status, ({ leader }) => rankOf(members, Option.getOrUndefined(leader))),
+    workInChild: yield* WorkerProcess.make(`${members.self.host}:${members.self.clientPort}`),
+  }
+})
+
 /** The author's background work. It starts last, and stops first. */
-const singletonsOf = ({ settings, singletons }: Options) =>
+const singletonsOf = ({ settings, singletons }: Options, reach: Reach) =>
   singletons === undefined ? Layer.empty : Layer.effectDiscard(Effect.gen(function* () {
-    const [{ partition }, { self }] = [yield* Replica, yield* Members]
+    const { partition } = yield* Replica
     // A campaign that waits in a spare cluster would outlast its own lease.
     const ready = partition instanceof LocalPartition ? partition.hasBuckets : undefined
-    const ownsProcess = (yield* HostCommand) === "serve"
-    const inChild = ownsProcess ? yield* WorkerProcess.make(`${self.host}:${self.clientPort}`) : undefined
+    const isolation = (yield* HostCommand) === "serve" ? yield* isolationOf(reach) : undefined
     yield* runSingletons(singletons, settings.node, ready).pipe(
       Effect.provideService(TakesJobs, settings.workers === "all"),
-      Effect.provideService(WorkInChild, inChild),
+      Effect.provideService(Isolation, isolation),
     )
   }))
 
@@ -219,7 +231,7 @@ export const layer = (options: Options, fixed?: LogProtocol) =>
     const all = partitions ? [...options.services, partitions.PartitionsServer] : options.services
     const services = yield* buildMiddleware(settings.node, all, deferred)
     const routes = yield* routesOf(options, deferred)
-    return singletonsOf(options).pipe(
+    return singletonsOf(options, reach).pipe(
       Layer.provide(clients),
       Layer.provide(Layer.effectDiscard(partitions?.run(services, settings) ?? Effect.void)),
       Layer.provide([Layer.succeed(OwnRoutes, routes), Layer.succeed(NodeServices, options.services)]),

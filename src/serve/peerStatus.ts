@@ -12,7 +12,14 @@ import { Unavailable } from "../replicated/client/errors.ts"
 import { expireAll } from "../replicated/client/PendingRequest.ts"
 import { Link } from "../replicated/client/Route.ts"
 import * as Catalogs from "../replicated/machine/catalog.ts"
-import { type AskStatus, Query, type Request, type Response, type Status } from "../replicated/wire/messages.ts"
+import {
+  type AskStatus,
+  AwaitLeader,
+  Query,
+  type Request,
+  type Response,
+  type Status,
+} from "../replicated/wire/messages.ts"
 import type { Catalog, ServiceVersion } from "../replicated/wire/Status.ts"
 import { saysItWrites, saysNoService } from "../replicated/wire/wording.ts"
 import type { Reach } from "./membership/lookUp.ts"
@@ -44,6 +51,26 @@ const olderCatalog = (ask: Ask, own: Catalog): Effect.Effect<Catalog, Unavailabl
 
 const timeoutMs = 2000
 
+/** Keeps a link to each of the present addresses. */
+const linksTo = Effect.fnUntraced(function* (addresses: () => ReadonlyArray<string>, reach: Reach) {
+  const clock = yield* Clock.Clock
+  const { after } = yield* Timers
+  const deadlines = new Deadlines(timeoutMs, { after, nowMs: () => monotonicMs(clock) }, expireAll)
+  let links = new Map<string, Link>()
+  const keepOnly = (wanted: ReadonlyArray<string>): Iterable<Link> => {
+    for (const [address, link] of links) if (!wanted.includes(address)) link.close()
+    links = new Map(wanted.map((address) => [address, links.get(address) ?? new Link(reach(address), after)]))
+    return links.values()
+  }
+  yield* Effect.addFinalizer(() =>
+    Effect.sync(() => {
+      expireAll(deadlines.stopAll())
+      keepOnly([])
+    })
+  )
+  return { deadlines, present: () => keepOnly(addresses()) }
+})
+
 /** Makes an effect that asks the nodes at the present addresses. It leaves out those that do not answer in time. */
 export const make: (
   addresses: () => ReadonlyArray<string>,
@@ -52,20 +79,7 @@ export const make: (
   wishes?: Pick<AskStatus, "isPeer" | "withTraffic">,
 ) => Effect.Effect<Effect.Effect<ReadonlyArray<Status>>, never, Scope.Scope> = Effect.fnUntraced(
   function* (addresses, reach, catalog, wishes = { isPeer: true }) {
-    const clock = yield* Clock.Clock
-    const { after } = yield* Timers
-    const deadlines = new Deadlines(timeoutMs, { after, nowMs: () => monotonicMs(clock) }, expireAll)
-    let links = new Map<string, Link>()
-    const keepOnly = (wanted: ReadonlyArray<string>) => {
-      for (const [address, link] of links) if (!wanted.includes(address)) link.close()
-      links = new Map(wanted.map((address) => [address, links.get(address) ?? new Link(reach(address), after)]))
-    }
-    yield* Effect.addFinalizer(() =>
-      Effect.sync(() => {
-        expireAll(deadlines.stopAll())
-        keepOnly([])
-      })
-    )
+    const { deadlines, present } = yield* linksTo(addresses, reach)
     const digest = Catalogs.digestOf(catalog)
     const statusAt = Effect.fnUntraced(function* (link: Link) {
       const status = yield* probe(link, deadlines, { ...wishes, catalog: digest })
@@ -74,9 +88,19 @@ export const make: (
       return { ...status, services: yield* Effect.orElseSucceed(found, () => undefined) }
     })
     const ask = (link: Link) => Effect.match(statusAt(link), { onFailure: () => [], onSuccess: (status) => [status] })
-    return Effect.suspend(() => {
-      keepOnly(addresses())
-      return Effect.map(Effect.forEach(links.values(), ask, { concurrency: "unbounded" }), (all) => all.flat())
-    })
+    return Effect.suspend(() => Effect.map(Effect.forEach(present(), ask, all), (found) => found.flat()))
   },
 )
+
+/** How long it counts that all nodes have answered. That is less than any election takes. */
+const freshMs = 100
+
+/** Makes an effect that finds out whether all these nodes answer. It costs them far less than a status. */
+export const makePing = Effect.fnUntraced(function* (addresses: () => ReadonlyArray<string>, reach: Reach) {
+  const { deadlines, present } = yield* linksTo(addresses, reach)
+  const ping = (link: Link) => askOnce(link, deadlines, (id) => AwaitLeader({ id, other: null }))
+  return yield* Effect.cachedWithTTL(
+    Effect.suspend(() => Effect.isSuccess(Effect.forEach(present(), ping, all))),
+    freshMs,
+  )
+})

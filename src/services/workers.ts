@@ -21,11 +21,18 @@ export const HostCommand: Context.Reference<Command | undefined> = Context.Refer
   { defaultValue: () => undefined },
 )
 
-/** Has a child process take the jobs of one name, until it is interrupted. If no child can start, it returns the reason. */
-export type WorkInChild = (job: string) => Effect.Effect<string>
+/** How a node keeps its jobs from harming the cluster. */
+export interface Isolation {
+  /** Whether all other members answer. Otherwise the cluster may not survive the loss of this node. */
+  readonly arePeersUp: Effect.Effect<boolean>
+  /** How many members go before this one as the place for jobs. */
+  readonly rank: Effect.Effect<number>
+  /** Has a child process take the jobs of one name, until it is interrupted. If no child can start, it returns the reason. */
+  readonly workInChild: (job: string) => Effect.Effect<string>
+}
 
-/** Only a node that owns its process can start a child. Default: none. */
-export const WorkInChild: Context.Reference<WorkInChild | undefined> = Context.Reference<WorkInChild | undefined>(
-  "@synod/synod/services/WorkInChild",
+/** Only a node that owns its process has it. Default: none. */
+export const Isolation: Context.Reference<Isolation | undefined> = Context.Reference<Isolation | undefined>(
+  "@synod/synod/services/Isolation",
   { defaultValue: () => undefined },
 )

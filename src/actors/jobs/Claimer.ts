@@ -9,7 +9,7 @@
  */
 import { Array as Arr, Clock, Effect, Fiber, Order, Random } from "effect"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
-import type { Condition, Feed, Feeds } from "./Feed.ts"
+import type { Feed, Feeds } from "./Feed.ts"
 import { Lease } from "./Lease.ts"
 import type { Claim, Claimed, Demand } from "./procedures.ts"
 import type { Runner } from "./Runner.ts"
@@ -48,6 +48,11 @@ interface Line {
   ends: Array<End>
 }
 
+/** What to do when jobs wait. */
+export type Permit = "claim" | "look again" | "stop"
+
+const always = Effect.succeed<Permit>("claim")
+
 const sum = (numbers: ReadonlyArray<number>): number => numbers.reduce((a, b) => a + b, 0)
 
 export class Claimer {
@@ -60,40 +65,46 @@ export class Claimer {
   private readonly feeds: Feeds
   private readonly runner: Runner
   private readonly node: string | null
-  private readonly mustStop: Condition
   private readonly clock: Clock.Clock
 
-  /** Runs until it is interrupted, or the demands meet a condition. The attempts go on after that. */
+  /** Runs until it is interrupted, or is told to stop. The attempts go on after that. */
   static readonly run = Effect.fnUntraced(
-    function* (runner: Runner, feeds: Feeds, node: string | null, mustStop: Condition = () => false) {
-      const claimer = new Claimer(runner, feeds, node, mustStop, yield* Clock.Clock)
-      while (!mustStop(feeds.all.map(({ heard }) => heard))) yield* Effect.andThen(claimer.step(), Effect.yieldNow)
+    function* (runner: Runner, feeds: Feeds, node: string | null, permit: Effect.Effect<Permit> = always) {
+      const claimer = new Claimer(runner, feeds, node, yield* Clock.Clock)
+      while (true) {
+        const [line, ...rivals] = yield* claimer.look()
+        const next = line && (yield* permit)
+        if (next === "stop") return
+        if (line === undefined) yield* claimer.awaitNews()
+        else if (next === "claim") yield* claimer.serve(line, rivals.length)
+        yield* Effect.yieldNow
+      }
     },
   )
 
-  private constructor(runner: Runner, feeds: Feeds, node: string | null, mustStop: Condition, clock: Clock.Clock) {
+  private constructor(runner: Runner, feeds: Feeds, node: string | null, clock: Clock.Clock) {
     this.lines = feeds.all.map((feed) => ({ feed, after: "", check: undefined, restMs: minRestMs, ends: [] }))
     this.feeds = feeds
     this.runner = runner
     this.node = node
-    this.mustStop = mustStop
     this.clock = clock
   }
 
-  private step() {
-    return Effect.gen({ self: this }, function* () {
-      // The reports of the attempts that have just ended go first, and then share a slot of the log with the claim.
-      yield* Effect.yieldNow
+  private look(): Effect.Effect<ReadonlyArray<Line>> {
+    // The reports of the attempts that have just ended go first, and then share a slot of the log with the claim.
+    return Effect.map(Effect.yieldNow, () => {
       this.feeds.news.closeUnsafe()
       for (const line of this.lines) this.endCheck(line)
-      // The answer to a claim may bring that news before the live query does.
-      if (this.mustStop(this.lines.map(({ feed }) => feed.demand))) return yield* Effect.sleep(minRestMs)
-      const [line, ...rivals] = this.waitingLines()
-      if (line === undefined) return yield* this.awaitNews()
+      return this.waitingLines()
+    })
+  }
+
+  private serve(line: Line, rivals: number) {
+    return Effect.gen({ self: this }, function* () {
       this.lines = [...this.lines.filter((other) => other !== line), line]
       const { isReady, suspectMs } = line.feed.demand
       this.wasTrial = suspectMs !== null && !(isReady && this.wasTrial)
-      const claimed = this.wasTrial ? this.holdTrial(line) : this.claimReady(line, 1 + rivals.length)
+      const claimed = this.wasTrial ? this.holdTrial(line) : this.claimReady(line, 1 + rivals)
       yield* Effect.catchCause(claimed, (cause) => {
         this.beginCheck(line, line.feed.heard, true)
         return line.feed.complain(cause)

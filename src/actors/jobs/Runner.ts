@@ -51,8 +51,7 @@ const abandonedAfter =
           }),
     )
 
-const blocked =
-  "this process ends, because it has stood still for too long while a job ran; look for an endless loop in " +
+const blocked = "ends, because it has stood still for too long while a job ran; look for an endless loop in " +
   'the jobs that "synod queues list" shows with a lost attempt'
 
 /** An attempt that blocks cannot be interrupted. A node has more to lose than a worker, so it waits for the whole timeout. */

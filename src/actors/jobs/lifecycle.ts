@@ -152,6 +152,7 @@ function* lose(type: Type, outbox: Outbox, job: Begun, lease: Lease, now: Now): 
   const isAtSameAge = job.progress.aloneMs === 0 && job.progress.renewals === lease.renewals
   if (losses >= (lease.isAlone || isAtSameAge ? limits.maxLosses : limits.maxSharedLosses)) {
     const ending = failure(`the job was lost ${losses} times, so it may be what ends its process; ${error}`, "Lost")
+    yield* warn(job, `is given up, because it was lost ${losses} times`)
     return yield* end(type, outbox, changed(job, { losses }), ending, now)
   }
   yield* warn(job, `will run again, because ${error}`)

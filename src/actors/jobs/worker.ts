@@ -3,17 +3,18 @@
  *
  * @module
  */
-import { Duration, Effect, FiberMap, type Scope } from "effect"
+import { Effect, FiberMap, type Scope } from "effect"
 import { once } from "../../internal/memoize.ts"
 import type { Partition } from "../../model/Partition.ts"
 import { directory } from "../../replicated/client/partitions/each.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import * as Exact from "../../replicated/machine/Exact.ts"
 import * as SchemaCodec from "../../runtime/SchemaCodec.ts"
-import { TakesJobs, WorkInChild } from "../../services/workers.ts"
+import { Isolation, TakesJobs } from "../../services/workers.ts"
 import { faultIn } from "../unreadable.ts"
 import { Claimer } from "./Claimer.ts"
-import { type Condition, type Feeds, openFeeds, until } from "./Feed.ts"
+import { type Feeds, openFeeds, until } from "./Feed.ts"
+import { claimSafely } from "./isolation.ts"
 import * as Legacy from "./legacy.ts"
 import type { Demand } from "./procedures.ts"
 import { Runner } from "./Runner.ts"
@@ -25,9 +26,6 @@ const reminderMs = 60_000
 
 /** If all nodes stop at once, the one with attempts needs a majority to give those back. So the others stay up to this long. */
 const lingerMs = 1000
-
-/** The time that a supervisor gets to restart a node. */
-const restartMs = 60_000
 
 /** How often a process asks for new partitions. */
 const directoryMs = 2000
@@ -48,42 +46,14 @@ const warnOfNeglect = Effect.fnUntraced(function* ({ name }: Work, feeds: Feeds)
   }
 })
 
-const isLost = (times: number): Condition => (demands) => demands.some(({ losses }) => losses >= times)
-
-const hasNoLoss: Condition = (demands) => !isLost(1)(demands)
-
-/**
- * Waits until the node may run these jobs itself again. By then, a node that one of them has blocked is back. A second loss
- * points to a bug, which only a restart can fix.
- */
-const awaitSafety = Effect.fnUntraced(function* ({ timeout }: Work, feeds: Feeds) {
-  do {
-    yield* until(feeds, (all) => hasNoLoss(all) || isLost(2)(all))
-    if (isLost(2)(feeds.all.map(({ heard }) => heard))) return yield* Effect.never
-  } while (yield* Effect.isSuccess(Effect.timeout(until(feeds, isLost(1)), Duration.toMillis(timeout) + restartMs)))
-})
-
-/** A lost job may have ended or blocked its node. If the next node ran it too, the cluster could lose its majority. */
-const claimWithCare = Effect.fnUntraced(function* (runner: Runner, feeds: Feeds, node: string, inChild: WorkInChild) {
-  const { name } = runner.work
-  yield* Claimer.run(runner, feeds, node, isLost(1))
-  yield* Effect.logInfo(`runs the jobs "${name}" in a child process, because an attempt was lost`)
-  const problem = yield* Effect.raceFirst(inChild(name), awaitSafety(runner.work, feeds))
-  if (problem === undefined) return yield* Effect.logInfo(`runs the jobs "${name}" in its own process again`)
-  yield* Effect.logWarning(
-    `runs the jobs "${name}" in its own process, where they can harm it; use "synod work". A child has failed: ${problem}`,
-  )
-  yield* Claimer.run(runner, feeds, node, hasNoLoss)
-})
-
 const workAtNode = Effect.fnUntraced(function* (work: Work, node: string) {
   const feeds = yield* openFeeds(work, yield* home)
   const isOver = until(feeds, (all) => all.every((demand) => demand.node === null || demand.node === node))
   yield* Effect.addFinalizer(() => Effect.timeoutOption(Effect.interruptible(isOver), lingerMs))
   if (!(yield* TakesJobs)) return yield* Effect.forever(warnOfNeglect(work, feeds))
-  const [runner, inChild] = [yield* Runner.make(work), yield* WorkInChild]
-  if (inChild === undefined) return yield* Claimer.run(runner, feeds, node)
-  return yield* Effect.forever(claimWithCare(runner, feeds, node, inChild))
+  const [runner, isolation] = [yield* Runner.make(work), yield* Isolation]
+  if (isolation === undefined) return yield* Claimer.run(runner, feeds, node)
+  return yield* claimSafely(runner, feeds, node, isolation)
 })
 
 /** Returns an effect that takes jobs in place of a node. When that is interrupted, its attempts go on until the scope closes. */

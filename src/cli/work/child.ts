@@ -4,10 +4,11 @@
  * @module
  */
 import process from "node:process"
-import { Effect, FiberMap, Queue, Result, Schema } from "effect"
+import { Effect, FiberMap, Layer, Queue, Result, Schema } from "effect"
 import { Trials } from "../../actors/jobs/Trials.ts"
 import { worksOf } from "../../actors/jobs/Work.ts"
 import { workerFor } from "../../actors/jobs/worker.ts"
+import { dependOnParent } from "../../internal/time/stalls.ts"
 import { atClientPort } from "../../replicated/client/Discovery.ts"
 import { make as makeClient, ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import { reachOf } from "../../serve/network/ServerNetwork.ts"
@@ -19,10 +20,14 @@ import { Extensions } from "../Extensions.ts"
 /** Without a node, nobody is left to kill this process if its attempts do not stop. */
 const stopMs = 5000
 
-const stopWithParent = (): void => {
-  setTimeout(() => process.exit(1), stopMs)
-  process.kill(process.pid, "SIGTERM")
-}
+const disconnection = Effect.callback<void>((resume) => {
+  const stop = () => {
+    setTimeout(() => process.exit(1), stopMs)
+    resume(Effect.void)
+  }
+  if (process.connected) process.once("disconnect", stop)
+  else stop()
+})
 
 const connect = Effect.fnUntraced(function* (settings: Settings, parent: string) {
   const reach = yield* reachOf(settings)
@@ -41,6 +46,7 @@ const openAssignments = Effect.gen(function* () {
 })
 
 const takeJobs = Effect.fnUntraced(function* (node: string) {
+  dependOnParent()
   const works = worksOf({ singletons: { ...singletonsOf((yield* Extensions).services, undefined) } })
   const workers = yield* Effect.forEach(works, (work) => Effect.all([Effect.succeed(work.name), workerFor(work, node)]))
   const claimers = yield* FiberMap.make<string>()
@@ -56,13 +62,12 @@ const takeJobs = Effect.fnUntraced(function* (node: string) {
   }
 })
 
-/** Works until the node has no more jobs for it, or is gone. */
+/** Works until the node has no more jobs for it, stops, or is gone. */
 export const run = (settings: Settings, parent: string) =>
-  Effect.gen(function* () {
-    process.once("disconnect", stopWithParent)
-    yield* Effect.provideServiceEffect(takeJobs(settings.node), ReplicatedClient, connect(settings, parent))
-  }).pipe(
+  takeJobs(settings.node).pipe(
     Effect.scoped,
+    Effect.provide(Layer.effect(ReplicatedClient, connect(settings, parent))),
+    Effect.raceFirst(disconnection),
     Effect.annotateLogs("node", settings.node),
     // A timer of the program would keep this process alive.
     Effect.andThen(Effect.sync(() => process.exit(0))),

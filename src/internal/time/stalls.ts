@@ -16,11 +16,15 @@ const stalled = 0
 const limit = 1
 const noLimit = 2 ** 31 - 1
 
+/** The limit of a child whose node is gone. Nobody else would end it. */
+const orphanTicks = 4
+
 /** The program of the thread. A bundler would not find a file. */
 const program = `
-  const { cells, message } = require("node:worker_threads").workerData
+  const { cells, message, parent } = require("node:worker_threads").workerData
   setInterval(() => {
-    if (Atomics.add(cells, ${stalled}, 1) < Atomics.load(cells, ${limit})) return
+    const isOrphan = parent !== undefined && process.ppid !== parent
+    if (Atomics.add(cells, ${stalled}, 1) < (isOrphan ? ${orphanTicks} : Atomics.load(cells, ${limit}))) return
     try {
       require("node:fs").writeSync(2, message)
     } finally {
@@ -34,10 +38,16 @@ let shared: Int32Array | undefined
 /** The limits that are in force, and how many scopes have each. */
 const limits = new Map<number, number>()
 
+let isChild = false
+
+/** Makes a stall end this process soon once its parent is gone. Call it before `limitStalls`. */
+export const dependOnParent = (): void => void (isChild = true)
+
 const start = (problem: string): Int32Array => {
   const cells = new Int32Array(new SharedArrayBuffer(8))
   cells[limit] = noLimit
-  const workerData = { cells, message: `${problem}\n` }
+  const { pid, ppid } = builtin("node:process")
+  const workerData = { cells, message: `process ${pid} ${problem}\n`, parent: isChild ? ppid : undefined }
   new (builtin("node:worker_threads").Worker)(program, { eval: true, execArgv: [], workerData }).unref()
   builtin("node:timers").setInterval(() => Atomics.store(cells, stalled, 0), tickMs).unref()
   return cells

@@ -1,4 +1,4 @@
-/** After a loss, nodes run the jobs of that name in a child process. */
+/** After a loss, and while a member is down, nodes run the jobs of that name in a child process. */
 import { join } from "node:path"
 import { expect, it } from "vitest"
 import { freePorts, run, temporaryDirectory } from "../../cli/program.ts"
@@ -55,3 +55,23 @@ it("a child ends with its node, and a node whose program cannot run twice runs t
     await node.stop("SIGKILL")
   }))
 }, 120_000)
+
+it("while a member is down, jobs run in a child, which gives them back when its node stops", async () => {
+  const { give, start } = cluster(3)
+  const nodes = [0, 1, 2].map((n) => start(n, "new"))
+  const whoPrints = (pattern: RegExp) => Promise.any(nodes.map((node, n) => node.printed(pattern).then(() => n)))
+  const output = () => nodes.flatMap(({ lines }) => lines).join("\n")
+  await Promise.all(nodes.map((node) => Promise.all([node.printed(/serves clients/), node.printed(/leads|follows/)])))
+  const leader = await whoPrints(/leads/)
+  give(leader, "quick")
+  await whoPrints(/quick: done/)
+  const down = (leader + 1) % 3
+  await nodes[down]?.stop()
+  give(leader, "waits")
+  const worker = nodes[await whoPrints(/attempt 1 at waits/)]
+  expect(worker?.lines.join()).toMatch(/in a child process, because a member is silent.*has started process/)
+  await (nodes[down] = start(down, "existing")).printed(/leads|follows/)
+  await worker?.stop("SIGTERM")
+  await whoPrints(/waits: done/)
+  expect(output()).not.toMatch(/was lost/)
+})
