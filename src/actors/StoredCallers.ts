@@ -9,6 +9,7 @@
 import { Cause, Context, Exit, Predicate, Result, Schema } from "effect"
 import { memoize } from "effect/Function"
 import { messageOf } from "../internal/messageOf.ts"
+import { schemaForJson, schemaForValue } from "../replicated/machine/callers/borrowed.ts"
 import type { Values } from "../replicated/machine/Provided.ts"
 import type { ProvidedByKey } from "../replicated/machine/Service.ts"
 import * as SchemaCodec from "../runtime/SchemaCodec.ts"
@@ -68,7 +69,9 @@ export const encode = (schemas: ProvidedByKey, context: Context.Context<never>):
     const value = Context.getOrUndefined(context, Context.Service<unknown>(key))
     if (value === undefined) continue
     const original = Predicate.isObject(value) ? originals.get(value) : undefined
-    const json = original === undefined ? Result.try(() => codecOf(schema).encode(value)) : Result.succeed(original)
+    const json = original === undefined
+      ? Result.try(() => codecOf(schemaForValue(schema, value)).encode(value))
+      : Result.succeed(original)
     if (Result.isFailure(json)) {
       throw new Error(`the provided service "${key}" does not match its Schema: ${messageOf(json.failure)}`)
     }
@@ -81,8 +84,9 @@ export const encode = (schemas: ProvidedByKey, context: Context.Context<never>):
 export const decode = (schemas: ProvidedByKey, text: string): Context.Context<never> | string => {
   const services = new Map<string, unknown>()
   for (const [key, json] of parse(text)) {
-    const schema = schemas.get(key)
-    if (schema === undefined) continue
+    const declared = schemas.get(key)
+    if (declared === undefined) continue
+    const schema = schemaForJson(declared, json)
     const decoded = codecOf(schema).decode(json)
     if (Exit.isSuccess(decoded)) {
       services.set(key, decoded.value)
@@ -105,7 +109,7 @@ export const faultIn = (schemas: ProvidedByKey, text: string): string | undefine
     if (schema === undefined && added !== undefined) {
       return `its stored caller has "${key}", and this version provides "${added}" instead; keep "${key}" in "provided"`
     }
-    const decoded = schema && codecOf(schema).decode(json)
+    const decoded = schema && codecOf(schemaForJson(schema, json)).decode(json)
     if (decoded !== undefined && Exit.isFailure(decoded)) return mismatch(key, decoded.cause)
   }
   return undefined

@@ -14,6 +14,7 @@ import { DueWork } from "./DueWork.ts"
 import { describeDefect } from "./EntryContext.ts"
 import type { Frame, Step } from "./Frame.ts"
 import type { Obstacles } from "./Obstacle.ts"
+import { withBorrowed } from "./callers/borrowed.ts"
 import { shortenDefect } from "./longDefects.ts"
 import { checkOutcome, encodeError, encodeResult } from "./outcome.ts"
 import type { Compiled, OnDefect, Procedure } from "./Procedure.ts"
@@ -95,7 +96,7 @@ export class ServiceInstance {
     this.onResults = commit
     this.isLocked = (table, key) => isLocked(service.name, table, key)
     this.providedSchemas = once(() =>
-      new Map([...relatedTo(this).toReversed(), this].flatMap(({ service }) => [...service.provided.schemas]))
+      withBorrowed(service.provided.schemas, relatedTo(this).map((other) => other.service.provided.schemas))
     )
     this.topicFinder = makeTopicFinder(service, surroundings.onDefect)
     this.dueWork = new DueWork(service, {

@@ -1,0 +1,38 @@
+/** A type without `provided` passes on the callers of types that have different Schemas under one key. */
+import { expect, it } from "@effect/vitest"
+import { Context, Effect, Layer, Schema } from "effect"
+import { Rpc, RpcGroup, RpcMiddleware } from "effect/rpc"
+import { Actor } from "@synod/synod"
+import { TestCluster } from "@synod/synod/testing"
+
+class Caller extends Context.Service<Caller, object>()("Caller") {}
+class Auth extends RpcMiddleware.Service<Auth, { provides: Caller }>()("Auth") {}
+
+const seen: Record<string, unknown> = {}
+const Hub = Actor.make("Hub", { key: Schema.String, rpcs: RpcGroup.make(Rpc.make("In"), Rpc.make("Later")) })
+const hub = Actor.implement(Hub, {
+  handlers: {
+    In: (_, self) => self.timer("later", { after: 100 }).Later(),
+    Later: (_, { key }) =>
+      Effect.map(Effect.context<never>(), (all) => void (seen[key] = Context.getOrUndefined(all, Caller))),
+  },
+})
+
+const callers = { Guest: { name: "bob" }, Team: { name: "ann", tenant: "acme" }, Robot: { serial: "7" } }
+
+const fronts = Object.entries(callers).map(([name, caller]) => {
+  const Front = Actor.make(name, { key: Schema.String, rpcs: RpcGroup.make(Rpc.make("Go")).middleware(Auth) })
+  const server = Actor.implement(Front, {
+    uses: [Hub],
+    provided: { Caller: Schema.Struct(Object.fromEntries(Object.keys(caller).map((key) => [key, Schema.String]))) },
+    handlers: { Go: () => Hub.send(name).In() },
+  }).provide(Layer.succeed(Auth, (call) => Effect.provideService(call, Caller, caller)))
+  return { server, go: Effect.flatMap(Front.client, (at) => at("one").Go()) }
+})
+
+it.effect("each timer gets its whole caller", () =>
+  Effect.gen(function* () {
+    for (const { go } of fronts) yield* go
+    yield* Effect.sleep("1 second")
+    expect(seen).toEqual(callers)
+  }).pipe(Effect.provide(TestCluster.layer({ services: [...fronts.map(({ server }) => server), hub] }))))
