@@ -142,8 +142,11 @@ export type Account = keyof typeof accounts
 /** An index can count rows, but not add up their weights. So it groups them by the nearest power of two. */
 export const sizeOf = (weight: number): number => Math.round(Math.log2(weight))
 
+/** An error is added without a check for room, so it must not count. */
+export const chargedSizeOf = (draft: Draft): number => sizeOf(weightOf(draft) - (draft.fault?.error.length ?? 0))
+
 const chargeTo = (account: Account) => (entry: Entry) =>
-  isCharged(entry) ? [entry.tier, sizeOf(weightOf(entry)), accounts[account](entry)] as const : null
+  isCharged(entry) ? [entry.tier, chargedSizeOf(entry), accounts[account](entry)] as const : null
 
 /**
  * The entries of all actors of a type. Most indexes are built in the background after an upgrade, so calls, messages

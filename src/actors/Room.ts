@@ -23,11 +23,11 @@ interface Share {
   readonly words: string
 }
 
-/** The origin meets its limit first. So an actor that floods a receiver leaves room for the other senders. */
+/** The origin meets its limit first, even with its largest run. So an actor that floods a receiver leaves room for the other senders. */
 const shares: ReadonlyArray<Share> = [
   { account: "origin", share: 1 / 8, words: "that began at" },
-  { account: "sender", share: 1, words: "from" },
-  { account: "receiver", share: 1, words: "for" },
+  { account: "sender", share: 2, words: "from" },
+  { account: "receiver", share: 2, words: "for" },
 ]
 
 /** All deeper work shares the last tier, so a storm of messages ends there. */
@@ -61,7 +61,7 @@ class Tier {
 
   /** Takes room for an entry, or says whose work is in the way. */
   take(draft: Outbox.Charged): string | undefined {
-    if ((this.leftForRun -= Outbox.weightOf(draft)) < 0) return "of its type"
+    if ((this.leftForRun -= 2 ** Outbox.chargedSizeOf(draft)) < 0) return "of its type"
     for (const { account, share, words } of shares) {
       const name = Outbox.accounts[account](draft)
       if (this.heldBy(account, name) > share * this.free) return `${words} ${name}`
@@ -69,7 +69,7 @@ class Tier {
     return undefined
   }
 
-  private heldBy(account: Outbox.Account, name: string): number {
+  heldBy(account: Outbox.Account, name: string): number {
     const id = `${account} ${name}`
     const weight = this.weights.get(id) ??
       this.sizes.reduce((sum, size) => sum + this.count(account, [this.name, size, name]) * 2 ** size, 0)
@@ -81,6 +81,18 @@ class Tier {
     return Outbox.isBuilt(this.outbox, index) ? Table.count(this.outbox, { index, prefix }) : 0
   }
 }
+
+const fitsCommonRoom = (outbox: Outbox.Outbox, draft: Outbox.Draft): boolean =>
+  Table.weight(Table.unlocked(outbox)) + Outbox.weightOf(draft) <= knobs.outboxWeight
+
+/** A result may be far larger than its job, and cannot be refused. So results have a tier that holds up only their own actor's new jobs. */
+const ofResults = "results"
+
+/** The result of a job, as it is to be stored. */
+export const chargeResult = (outbox: Outbox.Outbox, result: Outbox.Draft): Outbox.Draft =>
+  fitsCommonRoom(outbox, result)
+    ? result
+    : { ...result, origin: Outbox.originOf(result.service, result), tier: ofResults }
 
 const isNameFull = (outbox: Outbox.Outbox, { actor, name, procedure }: Outbox.Draft): boolean =>
   name !== undefined && Outbox.isBuilt(outbox, "jobNames") &&
@@ -142,17 +154,28 @@ export class Room {
 
   /** Finds room for an entry, whatever its lane holds. */
   charge(draft: Outbox.Draft, { isLater, outbox, type }: Place): Result.Result<Outbox.Draft, string> {
-    if (Table.weight(Table.unlocked(outbox)) + Outbox.weightOf(draft) <= knobs.outboxWeight) {
-      return Result.succeed(draft)
+    if (fitsCommonRoom(outbox, draft)) return Result.succeed(draft)
+    // Results share the lane of its messages to itself, which must go on, or they would never drain.
+    if (draft.isAwaited === true && !this.handlesOwnMessage) {
+      const held = this.tierIn(type, outbox, ofResults).heldBy("sender", draft.actor)
+      if (held > knobs.outboxWeight / 8) return Result.fail("too many results of its jobs wait")
     }
     const charged = { ...draft, origin: Outbox.originOf(type, draft), tier: tierOf(this.hops, isLater) }
-    const id = `${type} ${charged.tier}`
-    const tiers = this.tiers ??= new Map<string, Tier>()
-    const tier = tiers.get(id) ?? new Tier(outbox, charged.tier)
-    tiers.set(id, tier)
-    const whose = tier.take(charged)
+    const whose = this.tierIn(type, outbox, charged.tier).take(charged)
     if (whose === undefined) return Result.succeed(charged)
     return Result.fail(`too many ${isLater ? "scheduled messages" : "messages and jobs"} ${whose} wait`)
+  }
+
+  private tierIn(type: string, outbox: Outbox.Outbox, name: string): Tier {
+    const tiers = this.tiers ??= new Map<string, Tier>()
+    const tier = tiers.get(`${type} ${name}`) ?? new Tier(outbox, name)
+    tiers.set(`${type} ${name}`, tier)
+    return tier
+  }
+
+  private get handlesOwnMessage(): boolean {
+    const { handled } = this
+    return handled?.entry.kind === "message" && handled.entry.lane === Outbox.laneTo(handled.type, handled.entry.actor)
   }
 
   /** A full lane refuses calls, and ends a storm. It never stops a handler that only passes its own message on. */

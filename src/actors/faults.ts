@@ -52,9 +52,13 @@ export const allowing = (entry: Outbox.Entry, allowance: Allowance): Outbox.Entr
   fault: { ...entry.fault ?? violated("an entry without a fault gets an allowance"), allowance },
 })
 
-export const warn = ({ actor, kind, procedure, service }: Outbox.Entry, problem: string): Effect.Effect<void> => {
+export const warn = (
+  { actor, kind, procedure, service }: Outbox.Entry,
+  problem: string,
+  command: "messages" | "queues" = "messages",
+): Effect.Effect<void> => {
   const start = problem.slice(0, 2 * limits.maxErrorLength)
-  return Effect.logWarning(`the ${kind} ${service}.${procedure} from ${actor} ${start}; see "synod messages list"`)
+  return Effect.logWarning(`the ${kind} ${service}.${procedure} from ${actor} ${start}; see "synod ${command} list"`)
 }
 
 export const reasonOf = (cause: Cause.Cause<unknown>): string =>

@@ -2,7 +2,7 @@
 import { expect, it } from "@effect/vitest"
 import { Effect, References, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
-import { Actor, ReadOnly, ReplicatedClient } from "@synod/synod"
+import { Actor, Job, ReadOnly, ReplicatedClient } from "@synod/synod"
 import { Simulation, TestActor, TestCluster } from "@synod/synod/testing"
 import * as Admin from "../../src/actors/admin.ts"
 import { Knobs } from "../../src/testing/simulation/Knobs.ts"
@@ -18,14 +18,24 @@ const Post = Actor.make("Post", {
   rpcs: RpcGroup.make(
     Rpc.make("Pass", { payload: { steps: Schema.Array(Step), text: Schema.String } }),
     Rpc.make("Storm"),
+    Rpc.make("Order"),
     Rpc.make("Count", { success: Schema.Int }).annotate(ReadOnly, true),
   ),
+})
+
+const Fetch = Job.make("Fetch", {
+  payload: Schema.Null,
+  success: Schema.String,
+  run: () => Effect.succeed("x".repeat(30_000)),
 })
 
 const server = Actor.implement(Post, {
   state: Schema.Int,
   initial: 0,
+  uses: [Fetch],
+  onResult: { Fetch: (_, { key }) => key === "broken" ? Effect.die("a bug") : Effect.void },
   handlers: {
+    Order: () => Effect.replicateEffect(Fetch.enqueue(null), 6, { discard: true }),
     *Pass({ steps: [step, ...steps] }, self) {
       if (self.key.startsWith("broken")) throw new Error("a bug")
       if (step === undefined) return void (yield* self.update((count) => count + 1))
@@ -128,3 +138,16 @@ it.effect("TestActor refuses a call as a cluster does", () =>
   Effect.map(Effect.flip(pass("ann", to("bob", { length: 2 ** 26 }))), (error) => {
     expect(error).toMatchObject({ _tag: "Unavailable", code: "NoRoom" })
   }).pipe(Effect.provide(TestActor.layer({ services: [server] }))))
+
+test("results that pile up stop the new jobs of their own actor, and nobody else", function* () {
+  const at = yield* Post.client
+  yield* fill(() => Effect.andThen(at("broken").Order(), Effect.sleep(500)))
+  yield* expectServed("ann")
+  yield* at("bob").Order()
+})
+
+test("the largest runs of one sender leave others room at its receiver", function* () {
+  yield* pass("bad", to("broken", { count: 17, length: 5700 }))
+  for (let count = 8; count > 0; count--) yield* fill(() => pass("bad", to("broken", { count, length: 5700 })))
+  yield* pass("ann", to("broken"))
+})

@@ -17,6 +17,7 @@ import { resultProcedureOf } from "../admin.ts"
 import { backOff, warn } from "../faults.ts"
 import type { Now } from "../Now.ts"
 import * as Outbox from "../Outbox.ts"
+import { chargeResult } from "../Room.ts"
 import type { Type } from "../Type.ts"
 import { faultIn, faultOfJob } from "../unreadable.ts"
 import { failure, failureOfSize, shortened } from "./failures.ts"
@@ -152,10 +153,10 @@ function* lose(type: Type, outbox: Outbox, job: Begun, lease: Lease, now: Now): 
   const isAtSameAge = job.progress.aloneMs === 0 && job.progress.renewals === lease.renewals
   if (losses >= (lease.isAlone || isAtSameAge ? limits.maxLosses : limits.maxSharedLosses)) {
     const ending = failure(`the job was lost ${losses} times, so it may be what ends its process; ${error}`, "Lost")
-    yield* warn(job, `is given up, because it was lost ${losses} times`)
+    yield* warn(job, `is given up, because it was lost ${losses} times`, "queues")
     return yield* end(type, outbox, changed(job, { losses }), ending, now)
   }
-  yield* warn(job, `will run again, because ${error}`)
+  yield* warn(job, `will run again, because ${error}`, "queues")
   const lost = changed(job, { losses, error, isLost: true })
   if (losses < limits.maxLosses - 1) return yield* makeReady(type, outbox, lost, now)
   const aloneMs = aloneMsOf(lease, losses)
@@ -194,7 +195,7 @@ export function* end(type: Type, before: Outbox, job: Job, ending: Ending | null
   const outbox = Outbox.remove(before, job, now.nowMs)
   if (ending === null) return outbox
   if (job.isAwaited === true || type.awaited.has(job.procedure)) {
-    const result = resultOf(job, ending)
+    const result = now.isReplayed ? resultOf(job, ending) : chargeResult(outbox, resultOf(job, ending))
     const fault = now.isReplayed ? undefined : faultOfResult(type, job, ending)
     if (fault === undefined) return Outbox.append(outbox, result, now.nowMs)
     // In its lane, it would hold up the results of all later jobs.
@@ -214,7 +215,7 @@ const faultOfResult = ({ jobs }: Type, { procedure }: Job, { result }: Ending): 
 }
 
 const resultOf = (
-  { actor, hops, origin, payload, procedure, provided, service, tier }: Job,
+  { actor, hops, origin, payload, procedure, provided, service }: Job,
   { result }: Ending,
 ): Outbox.Draft => ({
   actor,
@@ -227,7 +228,6 @@ const resultOf = (
   lane: Outbox.laneTo(service, actor),
   ...provided !== undefined && { provided },
   ...origin !== undefined && { origin },
-  ...tier !== undefined && { tier },
 })
 
 /** The job that tells its worker to stop, and then ends like this; `undefined` if no attempt is under way. */
