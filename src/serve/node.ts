@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Context, Effect, Layer, Option } from "effect"
+import { Context, Effect, Layer, Option, Scope } from "effect"
 import { lazy } from "../internal/lazy.ts"
 import { Timers } from "../internal/time/Timers.ts"
 import type { Network } from "../network/Network.ts"
@@ -184,12 +184,12 @@ export const routesOf = (options: Options, deferred: DeferredClient) =>
 const rankOf = ({ book, self }: MembersService, leader: string | undefined): number =>
   book.listed.filter(({ id }) => id !== leader && (id > self.id || self.id === leader)).length
 
-const isolationOf = Effect.fnUntraced(function* (reach: Reach) {
+const isolationOf = Effect.fnUntraced(function* (reach: Reach, ofChild: Scope.Scope) {
   const [members, { status }] = [yield* Members, yield* ReplicatedLog]
   return {
     arePeersUp: yield* PeerStatus.makePing(() => othersOf(members), withinCluster(reach, members.identity)),
     rank: Effect.map(status, ({ leader }) => rankOf(members, Option.getOrUndefined(leader))),
-    workInChild: yield* WorkerProcess.make(`${members.self.host}:${members.self.clientPort}`),
+    workInChild: yield* Scope.provide(WorkerProcess.make(`${members.self.host}:${members.self.clientPort}`), ofChild),
   }
 })
 
@@ -199,11 +199,14 @@ const singletonsOf = ({ settings, singletons }: Options, reach: Reach) =>
     const { partition } = yield* Replica
     // A campaign that waits in a spare cluster would outlast its own lease.
     const ready = partition instanceof LocalPartition ? partition.hasBuckets : undefined
-    const isolation = (yield* HostCommand) === "serve" ? yield* isolationOf(reach) : undefined
+    const ofChild = yield* Scope.fork(yield* Effect.scope)
+    const isolation = (yield* HostCommand) === "serve" ? yield* isolationOf(reach, ofChild) : undefined
     yield* runSingletons(singletons, settings.node, ready).pipe(
       Effect.provideService(TakesJobs, settings.workers === "all"),
       Effect.provideService(Isolation, isolation),
     )
+    // The workers wait for attempts to be given back, so the child must stop first.
+    yield* Effect.addFinalizer((exit) => Scope.close(ofChild, exit))
   }))
 
 /**

@@ -29,7 +29,6 @@ const awaitSafety = Effect.fnUntraced(function* (feeds: Feeds, isSafe: Effect.Ef
 
 const permitOf = (
   feeds: Feeds,
-  node: string,
   rank: Isolation["rank"],
   isSafe: Effect.Effect<boolean>,
 ): Effect.Effect<Permit> => {
@@ -37,8 +36,7 @@ const permitOf = (
   return Effect.gen(function* () {
     if (!(yield* isSafe)) return "stop"
     const [ahead, nowMs] = [yield* rank, monotonicMs(yield* Clock.Clock)]
-    // While its attempts run, no other node may take a job.
-    if (ahead === 0 || nowMs < standsInUntilMs || feeds.all.some(({ demand }) => demand.node === node)) return "claim"
+    if (ahead === 0 || nowMs < standsInUntilMs) return "claim"
     const seen = feeds.all.map(({ heard }) => heard)
     // The time in which a member is busy does not count.
     for (let half = 0; half < 2; half++) if (!(yield* Effect.delay(isSafe, ahead * precedenceMs / 2))) return "stop"
@@ -47,7 +45,7 @@ const permitOf = (
   })
 }
 
-/** Takes jobs, or has a child take them, until it is interrupted. */
+/** Takes jobs, or has a child take them, until it is interrupted. While that is safe, its claims name no node, and keep no other out. */
 export const claimSafely = Effect.fnUntraced(
   function* (runner: Runner, feeds: Feeds, node: string, { arePeersUp, rank, workInChild }: Isolation) {
     const jobs = `runs the jobs "${runner.work.name}"`
@@ -55,7 +53,7 @@ export const claimSafely = Effect.fnUntraced(
     const isSafe = Effect.suspend(() =>
       hasLoss() ? Effect.succeed(false) : Effect.map(arePeersUp, (are) => are && !hasLoss())
     )
-    yield* Claimer.run(runner, feeds, node, permitOf(feeds, node, rank, isSafe))
+    yield* Claimer.run(runner, feeds, null, permitOf(feeds, rank, isSafe))
     yield* Effect.logInfo(
       `${jobs} in a child process, because ${hasLoss() ? "an attempt was lost" : "a member is silent"}`,
     )

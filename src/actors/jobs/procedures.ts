@@ -38,7 +38,7 @@ export const Claim = Schema.Struct({
   wants: Schema.Literals(["ready", "suspect", "suspect alone"]),
   /** The actor that has had the last turn. */
   after: Schema.String,
-  /** The worker's node; `null` in a process of its own. */
+  /** The worker's node, if other nodes are to take no jobs meanwhile. */
   node: Schema.NullOr(Schema.String),
 })
 export type Claim = typeof Claim.Type

@@ -24,8 +24,8 @@ import { type Definition, type Work, type Worker, works } from "./Work.ts"
 const neglectMs = 5000
 const reminderMs = 60_000
 
-/** If all nodes stop at once, the one with attempts needs a majority to give those back. So the others stay up to this long. */
-const lingerMs = 1000
+/** If all nodes stop at once, a worker needs a majority to give its attempts back. So the nodes stay up to this long. */
+const lingerMs = 2200
 
 /** How often a process asks for new partitions. */
 const directoryMs = 2000
@@ -48,7 +48,7 @@ const warnOfNeglect = Effect.fnUntraced(function* ({ name }: Work, feeds: Feeds)
 
 const workAtNode = Effect.fnUntraced(function* (work: Work, node: string) {
   const feeds = yield* openFeeds(work, yield* home)
-  const isOver = until(feeds, (all) => all.every((demand) => demand.node === null || demand.node === node))
+  const isOver = until(feeds, (all) => all.every((demand) => demand.running === 0 || demand.node === node))
   yield* Effect.addFinalizer(() => Effect.timeoutOption(Effect.interruptible(isOver), lingerMs))
   if (!(yield* TakesJobs)) return yield* Effect.forever(warnOfNeglect(work, feeds))
   const [runner, isolation] = [yield* Runner.make(work), yield* Isolation]
@@ -57,10 +57,10 @@ const workAtNode = Effect.fnUntraced(function* (work: Work, node: string) {
 })
 
 /** Returns an effect that takes jobs in place of a node. When that is interrupted, its attempts go on until the scope closes. */
-export const workerFor = (work: Work, node: string) =>
+export const workerFor = (work: Work) =>
   Effect.map(Runner.make(work), (runner) =>
     Effect.scoped(Effect.gen(function* () {
-      yield* Claimer.run(runner, yield* openFeeds(work, yield* home), node)
+      yield* Claimer.run(runner, yield* openFeeds(work, yield* home), null)
     })))
 
 /** Takes jobs from every partition, also from those that later splits add. */

@@ -45,10 +45,10 @@ const openAssignments = Effect.gen(function* () {
   return assignments
 })
 
-const takeJobs = Effect.fnUntraced(function* (node: string) {
+const takeJobs = Effect.gen(function* () {
   dependOnParent()
   const works = worksOf({ singletons: { ...singletonsOf((yield* Extensions).services, undefined) } })
-  const workers = yield* Effect.forEach(works, (work) => Effect.all([Effect.succeed(work.name), workerFor(work, node)]))
+  const workers = yield* Effect.forEach(works, (work) => Effect.all([Effect.succeed(work.name), workerFor(work)]))
   const claimers = yield* FiberMap.make<string>()
   const assignments = yield* openAssignments
   const { awaitVacant } = yield* Trials.ofProcess
@@ -64,7 +64,7 @@ const takeJobs = Effect.fnUntraced(function* (node: string) {
 
 /** Works until the node has no more jobs for it, stops, or is gone. */
 export const run = (settings: Settings, parent: string) =>
-  takeJobs(settings.node).pipe(
+  takeJobs.pipe(
     Effect.scoped,
     Effect.provide(Layer.effect(ReplicatedClient, connect(settings, parent))),
     Effect.raceFirst(disconnection),
