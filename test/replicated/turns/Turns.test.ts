@@ -33,3 +33,16 @@ it.for([[0.1, 0], [10, 65]] as const)(
     expect(reported.size).toBe(count)
   },
 )
+
+it("several light runs in one turn do not wait for a crowd of heavy ones", () => {
+  const turns = new Turns({ nowMs: () => 0, after: () => () => {} })
+  const backlog = new Backlog({ turns, isSlow: () => false, wake: () => {} })
+  const push = (actor: string, ms: number, runs: number) => {
+    const runnable = { procedure: "Run", actor, limitMs: 5000 }
+    turns.ran(runnable, ms)
+    backlog.push({ runnable, runs })
+  }
+  for (let n = 0; n < 100; n++) push(`heavy ${n}`, 2, 1)
+  push("light", 0.2, 16)
+  expect([backlog.takeNext(), backlog.takeNext()].map((item) => item?.runnable.actor)).toContain("light")
+})

@@ -50,7 +50,11 @@ export class Backlog<A extends Item> {
     this.with = dependencies
     this.queue = new FairQueue({
       // A light run must not wait for a crowd of heavier ones, even within its procedure.
-      procedureOf: ({ runnable: { procedure } }, costMs) => costMs < lightMs ? procedure : `heavy ${procedure}`,
+      procedureOf: ({ runnable }, costMs) => {
+        // The cost of an item may be that of several light runs.
+        const isLight = costMs < lightMs || dependencies.turns.costs.of(runnable) < lightMs
+        return isLight ? runnable.procedure : `heavy ${runnable.procedure}`
+      },
       costOf: ({ runnable, runs = 1 }) => {
         const ms = dependencies.turns.costs.of(runnable) || (runnable === bookkeeping ? 0 : unknownMs)
         return ms < lightMs ? runs * ms : ms
