@@ -6,7 +6,7 @@
  *
  * @module
  */
-import { Iterable, Option } from "effect"
+import { Effect, Iterable, Option } from "effect"
 import { invariant, violated } from "../../internal/invariant.ts"
 import { ofText } from "../../model/hash.ts"
 import * as Table from "../../model/Table.ts"
@@ -153,7 +153,9 @@ function* lose(type: Type, outbox: Outbox, job: Begun, lease: Lease, now: Now): 
   const isAtSameAge = job.progress.aloneMs === 0 && job.progress.renewals === lease.renewals
   if (losses >= (lease.isAlone || isAtSameAge ? limits.maxLosses : limits.maxSharedLosses)) {
     const ending = failure(`the job was lost ${losses} times, so it may be what ends its process; ${error}`, "Lost")
-    yield* warn(job, `is given up, because it was lost ${losses} times`, "queues")
+    yield* Effect.logWarning(
+      `the job ${job.service}.${job.procedure} from ${job.actor} is given up after ${losses} losses`,
+    )
     return yield* end(type, outbox, changed(job, { losses }), ending, now)
   }
   yield* warn(job, `will run again, because ${error}`, "queues")
