@@ -13,6 +13,7 @@ import { faultIn } from "../unreadable.ts"
 import { failure, failureOfSize, shortened } from "./failures.ts"
 import type { Lease } from "./Lease.ts"
 import { envelopeBytes, leaseMs, maxReportBytes } from "./limits.ts"
+import { paced } from "./pace.ts"
 import type { Claimed, Outcome } from "./procedures.ts"
 import type { Ending } from "./Progress.ts"
 import { Retries, type Verdict } from "./Retries.ts"
@@ -112,7 +113,7 @@ export class Runner {
     return Effect.gen({ self: this }, function* () {
       const result = lease.leftMs <= 0
         ? { _tag: "Declined", fault: null } as const
-        : yield* Effect.raceFirst(this.conclude(job, lease), lease.keep)
+        : yield* Effect.raceFirst(paced(this.conclude(job, lease)), lease.keep)
       if (typeof result !== "string") conclusion = result
       onEnd(conclusion._tag === "Ended")
       // An attempt without a lease counts as lost. Otherwise one that blocks its process would run again for ever.
