@@ -21,6 +21,15 @@ const codecOf = memoize((schema: AnySchema) => SchemaCodec.make(schema))
 
 const isStruct = (schema: AnySchema): schema is Struct => Predicate.hasProperty(schema, "fields")
 
+const isUnion = (schema: AnySchema): schema is AnySchema & { readonly members: ReadonlyArray<AnySchema> } =>
+  Predicate.hasProperty(schema, "members")
+
+const isOptional = (schema: AnySchema): schema is AnySchema & { readonly schema: AnySchema } =>
+  schema.ast.context?.isOptional === true && Predicate.hasProperty(schema, "schema")
+
+const isArray = (schema: AnySchema): schema is AnySchema & { readonly value: AnySchema } =>
+  schema.ast._tag === "Arrays" && Predicate.hasProperty(schema, "value")
+
 /** A struct for each field. Only a struct knows that a key is optional, or has a default. */
 const fieldsOf = memoize(({ fields }: Struct) =>
   Object.entries(fields).map(([name, schema]) => ({ name, schema, codec: codecOf(Schema.Struct({ [name]: schema })) }))
@@ -35,9 +44,39 @@ const unreadable = (path: string) => (): never => {
   throw new Error(`it has read ${path}, which the caller that was stored with it lacks or has in another form; ${cure}`)
 }
 
-/** A struct whose unreadable fields throw; `undefined` if the fault is not that of a field. */
+/** The members of a union, also those of an optional field. Any other Schema is its only member. */
+const membersOf = (schema: AnySchema): ReadonlyArray<AnySchema> => {
+  if (isUnion(schema)) return schema.members.flatMap(membersOf)
+  return isOptional(schema) ? membersOf(schema.schema) : [schema]
+}
+
+/** Whether JSON may come from an earlier version of this member: it has its tags, and no field of another. */
+const resembles = (member: AnySchema, json: unknown): boolean => {
+  if (!isStruct(member) || !Predicate.isObject(json)) return isArray(member) && Array.isArray(json)
+  return Object.entries(json).every(([name, value]) => {
+    const ast = member.fields[name]?.ast
+    return ast !== undefined && (ast._tag !== "Literal" || ast.literal === value)
+  })
+}
+
+/** A value whose unreadable fields throw; `undefined` if the fault is not that of a field. */
 const incomplete = (schema: AnySchema, json: unknown, path: string): object | undefined => {
-  if (!isStruct(schema)) return undefined
+  const [only, other] = isStruct(schema) ? [schema] : membersOf(schema).filter((member) => resembles(member, json))
+  if (only === undefined || other !== undefined) return undefined
+  if (isStruct(only)) return incompleteStruct(only, json, path)
+  return isArray(only) && Array.isArray(json) ? incompleteArray(only.value, json, path) : undefined
+}
+
+const incompleteArray = (item: AnySchema, json: ReadonlyArray<Schema.Json>, path: string): object | undefined => {
+  const items = json.map((stored) => ({ stored, decoded: codecOf(item).decode(stored) }))
+  if (items.every(({ decoded }) => Exit.isSuccess(decoded))) return undefined
+  const values = items.map(({ decoded, stored }, at) =>
+    Exit.isSuccess(decoded) ? decoded.value : incomplete(item, stored, `${path}[${at}]`)
+  )
+  return values.includes(undefined) ? undefined : values
+}
+
+const incompleteStruct = (schema: Struct, json: unknown, path: string): object | undefined => {
   const stored = Predicate.isObject(json) ? json : {}
   const fields = fieldsOf(schema).map((field) => ({ ...field, decoded: field.codec.decode(stored) }))
   if (fields.every(({ decoded }) => Exit.isSuccess(decoded))) return undefined
@@ -48,7 +87,7 @@ const incomplete = (schema: AnySchema, json: unknown, path: string): object | un
       continue
     }
     const place = `${path}.${name}`
-    const inner = Predicate.isObject(stored[name]) ? incomplete(schema, stored[name], place) : undefined
+    const inner = Predicate.isObjectOrArray(stored[name]) ? incomplete(schema, stored[name], place) : undefined
     Object.defineProperty(value, name, { enumerable: true, get: inner === undefined ? unreadable(place) : () => inner })
   }
   return value
@@ -68,7 +107,7 @@ export const encode = (schemas: ProvidedByKey, context: Context.Context<never>):
   for (const [key, schema] of schemas) {
     const value = Context.getOrUndefined(context, Context.Service<unknown>(key))
     if (value === undefined) continue
-    const original = Predicate.isObject(value) ? originals.get(value) : undefined
+    const original = Predicate.isObjectOrArray(value) ? originals.get(value) : undefined
     const json = original === undefined
       ? Result.try(() => codecOf(schemaForValue(schema, value)).encode(value))
       : Result.succeed(original)

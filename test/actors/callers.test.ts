@@ -148,3 +148,17 @@ inCluster("a type that lists no Schemas passes on the caller of its sender", fun
   yield* (yield* Front.client)().Start()
   expect(yield* Effect.delay(textsOf("ann"), 500)).toEqual(["acme"])
 }, { services: [front, room(), inbox()] })
+
+it("a caller keeps its old fields when a new one lies within a union, an optional field or an array", () => {
+  const Org = Schema.Struct({ name: Schema.String, plan: Schema.String })
+  const User = Schema.TaggedStruct("User", { main: Schema.optional(Org), all: Schema.Array(Org) })
+  const schema = Schema.NullOr(
+    Schema.Union([Schema.TaggedStruct("Admin", { main: Org, all: Schema.Array(Org) }), User]),
+  )
+  const stored = '{"Who":{"_tag":"User","main":{"name":"a"},"all":[{"name":"b"},{"name":"c","plan":"free"}]}}'
+  const context = StoredCallers.decode(new Map([["Who", schema]]), stored)
+  if (typeof context === "string") return expect.fail(context)
+  const { _tag, all, main } = Context.getUnsafe(context, Context.Service<typeof User.Type>("Who"))
+  expect([_tag, main?.name, all[0]?.name, all[1]?.plan]).toEqual(["User", "a", "b", "free"])
+  expect(() => all[0]?.plan).toThrow("Who.all[0].plan")
+})
