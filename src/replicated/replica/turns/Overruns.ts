@@ -47,7 +47,7 @@ interface Probation {
   readonly untilMs: number
 }
 
-type Grouped = Pick<Runnable, "procedure" | "isDue" | "isRetry">
+type Grouped = Pick<Runnable, "procedure" | "isDue" | "isRetry" | "sender">
 
 /** The runs of a procedure that go on probation together. */
 const groupOf = ({ isDue, isRetry, procedure }: Grouped): string =>
@@ -118,6 +118,8 @@ export class Overruns {
   private quarantinesEndMs: number | undefined
   private readonly ofActors = new Recent<Probation>(maxOverruns)
   private readonly ofGroups = new Map<string, Probation>()
+  /** For each procedure whose due rows have overrun, their sender; `undefined` unless all had the same. */
+  private readonly soleSenders = new Map<string, string | undefined>()
   /** For the runs that were stopped lately, the time that the heap allows. */
   private readonly byHeap = new Recent<{ readonly ms: number; readonly untilMs: number }>(maxOverruns)
   private readonly costs: Costs
@@ -154,6 +156,8 @@ export class Overruns {
     if (allowance !== undefined) return allowance === "full" ? limitMs : Math.min(limitMs, shortMs)
     if (this.ofGroups.size === 0) return limitMs
     if (this.lasts(this.ofActors.get(`${procedure} ${culpritOf(runnable)}`))) return Math.min(limitMs, shortMs)
+    const soleSender = runnable.isDue ? this.soleSenders.get(procedure) : undefined
+    if (soleSender !== undefined && soleSender !== runnable.sender) return limitMs
     const groups = [groupOf(runnable), groupOf({ ...runnable, isRetry: false })]
     const isDoubted = groups.some((group) => this.lasts(this.ofGroups.get(group)))
     return isDoubted && !this.costs.hasEnded(runnable) ? Math.min(limitMs, briefMs) : limitMs
@@ -163,6 +167,7 @@ export class Overruns {
   add(run: Grouped, culprit: string): void {
     const name = `${run.procedure} ${culprit}`
     const group = groupOf(run)
+    if (run.isDue) this.noteSender(run)
     const { ofActor, ofProcedure } = probationMs
     this.ofActors.set(name, this.after(this.ofActors.get(name), (earlier) => ofActor * 2 ** earlier))
     this.ofGroups.set(
@@ -184,6 +189,11 @@ export class Overruns {
     if (nowMs >= this.quarantinesEndMs) this.quarantinesEndMs = undefined
     const found = this.quarantined.get(nameOf(run))
     return found !== undefined && nowMs < found.untilMs ? found.defect : undefined
+  }
+
+  private noteSender({ procedure, sender }: Grouped): void {
+    const isSame = !this.soleSenders.has(procedure) || this.soleSenders.get(procedure) === sender
+    this.soleSenders.set(procedure, isSame ? sender : undefined)
   }
 
   private lasts(probation: Probation | undefined): boolean {
