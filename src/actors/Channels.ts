@@ -44,10 +44,12 @@ const decodeEntry = Schema.decodeSync(Schema.fromJsonString(Outbox.Entry))
  * Whether a channel takes a message now. If not, that waits in its lane, and counts against the room of its sender. A bucket
  * that takes its letters always gets the next one, so a partition that is down holds up no other.
  */
-export const hasRoom = ({ letters }: Channels, { target }: Channel): boolean => {
+export const hasRoom = ({ letters }: Channels, { source, target }: Channel): boolean => {
   const share = Table.weight(Table.unlocked(letters)) / knobs.outboxWeight
   if (share < 1) return true
-  return Table.count(Table.unlocked(letters), { prefix: [target] }) < (share < 2 ? limits.minWaitingLetters : 1)
+  // One channel that is stuck can bring the share to 1, and must not close its bucket to the others.
+  const prefix = share < 1.5 ? [target, source] as const : [target] as const
+  return Table.count(Table.unlocked(letters), { prefix }) < (share < 2 ? limits.minWaitingLetters : 1)
 }
 
 /** Moves the first message of a lane into a channel. */

@@ -59,7 +59,8 @@ function* run(type: Type, state: State, { _tag, entry }: Outbox.Variant, now: No
   return withSystem(next, { outbox })
 }
 
-const crowded = 'too many messages wait for other partitions; "synod partitions" shows whether one is down'
+const crowded =
+  'too many messages wait for other partitions; one has no room for them, or "synod partitions" shows that it is down'
 
 const misplaced = "this version expects its actor in another partition; go back to the earlier partitionKey"
 

@@ -5,6 +5,7 @@ import { Rpc, RpcGroup } from "effect/rpc"
 import { Actor, Job, ReadOnly, ReplicatedClient } from "@synod/synod"
 import { Simulation, TestActor, TestCluster } from "@synod/synod/testing"
 import * as Admin from "../../src/actors/admin.ts"
+import { contractOf } from "../../src/actors/contract.ts"
 import { Knobs } from "../../src/testing/simulation/Knobs.ts"
 
 const outboxWeight = 100_000
@@ -151,3 +152,15 @@ test("the largest runs of one sender leave others room at its receiver", functio
   for (let count = 8; count > 0; count--) yield* fill(() => pass("bad", to("broken", { count, length: 5700 })))
   yield* pass("ann", to("broken"))
 })
+
+test("a sender that is stuck at another partition leaves its receiver's bucket open to other buckets", function* () {
+  const { bucketOf } = contractOf(Post, "Post")
+  const find = (name: string, fits: (bucket: number) => boolean) =>
+    Array.from({ length: 5000 }, (_, n) => `${name} ${n}`).find((key) => fits(bucketOf(key)))!
+  const broken = find("broken", (bucket) => bucket >= 128)
+  const near = find("near", (bucket) => bucket === bucketOf(broken))
+  yield* fill(() => Effect.delay(pass("eve", to(broken, { count: 20, length: 100 })), 100))
+  yield* pass(find("good", (bucket) => bucket < 128 && bucket !== bucketOf("eve")), to(near))
+  yield* Effect.sleep("2 seconds")
+  expect(yield* countOf(near)).toBe(1)
+}, 2)
