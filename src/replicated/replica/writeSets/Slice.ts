@@ -49,7 +49,7 @@ export class Slice implements Pace {
   /** The services whose due rows it has left for lack of time. */
   private readonly cut = new Set<ServiceInstance>()
   private readonly usedMs = { calls: 0, due: 0 }
-  private heavyRowsMs = 0
+  private dueRuns = 0
   /** The class whose time is running, and its run if that has begun. */
   private current: keyof Slice["usedMs"] = "calls"
   private running: Timed | undefined
@@ -81,7 +81,8 @@ export class Slice implements Pace {
 
   /** Whether due rows have used up their slice. Only light rows need a long one to be worth a write to disk. */
   get isFullOfRows(): boolean {
-    return this.usedMs.due >= batchSliceMs || this.heavyRowsMs >= sliceMs
+    const { dueRuns, usedMs: { due } } = this
+    return due >= (dueRuns > 0 && due >= dueRuns * lightMs ? sliceMs : batchSliceMs)
   }
 
   order(services: ReadonlyArray<ServiceInstance>): ReadonlyArray<ServiceInstance> {
@@ -183,7 +184,7 @@ export class Slice implements Pace {
     if (running !== undefined) running.ms = ms
     if (running !== undefined && ms >= slowMs) this.hadSlowRun = true
     else this.usedMs[this.current] += ms
-    if (running !== undefined && this.current === "due" && ms >= lightMs && ms < slowMs) this.heavyRowsMs += ms
+    if (running !== undefined && this.current === "due") this.dueRuns++
     this.running = undefined
     this.current = next
     this.lapMs = nowMs
