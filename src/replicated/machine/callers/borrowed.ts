@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { Array as Arr, Exit, Schema, type SchemaAST } from "effect"
+import { type Array as Arr, Exit, Schema, type SchemaAST } from "effect"
 import type { ProvidedByKey } from "../Service.ts"
 
 type AnySchema = Schema.Codec<unknown, unknown>
