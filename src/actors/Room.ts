@@ -155,7 +155,7 @@ export class Room {
   /** Finds room for an entry, whatever its lane holds. */
   charge(draft: Outbox.Draft, { isLater, outbox, type }: Place): Result.Result<Outbox.Draft, string> {
     if (fitsCommonRoom(outbox, draft)) return Result.succeed(draft)
-    // Results share the lane of its messages to itself, which must go on, or they would never drain.
+    // An actor's results and its messages to itself share one lane. A refusal there would keep the results from draining.
     if (draft.isAwaited === true && !this.handlesOwnMessage) {
       const held = this.tierIn(type, outbox, ofResults).heldBy("sender", draft.actor)
       if (held > knobs.outboxWeight / 8) return Result.fail("too many results of its jobs wait")

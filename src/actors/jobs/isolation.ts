@@ -38,14 +38,14 @@ const permitOf = (
     const [ahead, nowMs] = [yield* rank, monotonicMs(yield* Clock.Clock)]
     if (ahead === 0 || nowMs < standsInUntilMs) return "claim"
     const seen = feeds.all.map(({ heard }) => heard)
-    // The time in which a member is busy does not count.
+    // The check in the middle waits for a busy member, which then still has time to claim.
     for (let half = 0; half < 2; half++) if (!(yield* Effect.delay(isSafe, ahead * precedenceMs / 2))) return "stop"
     if (feeds.all.every(({ heard }, at) => heard === seen[at])) standsInUntilMs = nowMs + checkMs
     return "look again"
   })
 }
 
-/** Takes jobs, or has a child take them, until it is interrupted. While that is safe, its claims name no node, and keep no other out. */
+/** Takes jobs, or has a child take them, until it is interrupted. Claims name the node only if its child has failed. */
 export const claimSafely = Effect.fnUntraced(
   function* (runner: Runner, feeds: Feeds, node: string, { arePeersUp, rank, workInChild }: Isolation) {
     const jobs = `runs the jobs "${runner.work.name}"`

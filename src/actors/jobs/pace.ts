@@ -14,7 +14,7 @@ const pauseMs = 250
 /** A shorter start does not count. */
 const noticeableMs = 25
 
-/** So many starts in a row get a millisecond each, which also shows a block after a yield. More would slow a burst of quick jobs. */
+/** The first starts of a burst are watched for a millisecond, in case they yield before they block. Watching all would slow quick jobs. */
 const watchedStarts = 3
 
 /** The pace of one process. A simulated process has a clock of its own. */
