@@ -6,16 +6,26 @@
  *
  * @module
  */
-import { Iterable, Option, Result, Schema } from "effect"
+import { Array as Arr, Iterable, Option, Schema } from "effect"
+import { violated } from "../internal/invariant.ts"
 import { knobs } from "../internal/knobs.ts"
 import { contains, type Range } from "../model/Partition.ts"
 import * as Table from "../model/Table.ts"
 import { cut } from "../replicated/machine/snapshot/json.ts"
-import { type Channel, type Correction, Counter, Letter, type Sent } from "../services/partitions/letters.ts"
+import {
+  type Channel,
+  type Correction,
+  Counter,
+  type Held,
+  type Hold,
+  Letter,
+  Receipt,
+  type Sent,
+} from "../services/partitions/letters.ts"
+import * as Holds from "./holds.ts"
 import * as limits from "./limits.ts"
 import type { Now } from "./Now.ts"
 import * as Outbox from "./Outbox.ts"
-import { Room } from "./Room.ts"
 
 const keyOf = ({ source, target }: Channel) => [target, source] as const
 
@@ -25,7 +35,11 @@ export const tables = {
     weight: ({ text }) => limits.entryWeight + text.length,
     protected: true,
   }),
-  sent: Table.schema(Counter, { key: keyOf, protected: true }),
+  sent: Table.schema(Receipt, {
+    key: keyOf,
+    indexes: { held: ({ holds, source, target }) => holds && [target, source] as const },
+    protected: true,
+  }),
   /** `partial` holds the pieces of a long message that have come, apart from those that are shelved. */
   received: Table.schema(Schema.Struct({ ...Counter.fields, partial: Schema.String }), { key: keyOf, protected: true }),
 }
@@ -40,16 +54,31 @@ const isOutgoing = ({ source, target }: Letter): boolean => source !== target
 
 const decodeEntry = Schema.decodeSync(Schema.fromJsonString(Outbox.Entry))
 
-/**
- * Whether a channel takes a message now. If not, that waits in its lane, and counts against the room of its sender. A bucket
- * that takes its letters always gets the next one, so a partition that is down holds up no other.
- */
-export const hasRoom = ({ letters }: Channels, { source, target }: Channel): boolean => {
+/** A bucket that takes its letters always gets the next one, so a partition that is down holds up no other. */
+const hasRoom = ({ letters }: Channels, { source, target }: Channel): boolean => {
   const share = Table.weight(Table.unlocked(letters)) / knobs.outboxWeight
   if (share < 1) return true
   // One channel that is stuck can bring the share to 1, and must not close its bucket to the others.
   const prefix = share < 1.5 ? [target, source] as const : [target] as const
   return Table.count(Table.unlocked(letters), { prefix }) < (share < 2 ? limits.minWaitingLetters : 1)
+}
+
+const crowded =
+  'too many messages wait for other partitions; one has no room for them, or "synod partitions" shows that it is down'
+
+const sentSoFar = ({ sent }: Channels, channel: Channel): Receipt =>
+  Option.getOrElse(Table.get(sent, keyOf(channel)), () => ({ ...channel, number: 0 }))
+
+/** Why a channel does not take a message now. That then waits in its lane, and counts against the room of its sender. */
+export const refusalOf = (
+  type: string,
+  channels: Channels,
+  channel: Channel,
+  entry: Outbox.Entry,
+): string | undefined => {
+  if (!hasRoom(channels, channel)) return crowded
+  const { holds } = sentSoFar(channels, channel)
+  return holds && Holds.reasonFor(type, entry, holds)
 }
 
 /** Moves the first message of a lane into a channel. */
@@ -59,14 +88,11 @@ export const post = (
   { fault: _fault, tier: _tier, ...entry }: Outbox.Entry,
   nowMs: number,
 ): Channels => {
-  const last = Option.match(Table.get(channels.sent, keyOf(channel)), {
-    onNone: () => 0,
-    onSome: ({ number }) => number,
-  })
+  const last = sentSoFar(channels, channel)
   const pieces = Array.from(cut([JSON.stringify(entry)], knobs.maxLetterLength))
   const letters = pieces.map((text, at) => ({
     ...channel,
-    number: last + at + 1,
+    number: last.number + at + 1,
     text,
     isLast: at === pieces.length - 1,
   }))
@@ -74,9 +100,14 @@ export const post = (
     ...channels,
     outbox: Outbox.remove(channels.outbox, entry, nowMs),
     letters: Table.setMany(channels.letters, letters),
-    sent: Table.set(channels.sent, { ...channel, number: last + pieces.length }),
+    sent: Table.set(channels.sent, { ...last, number: last.number + pieces.length }),
   }
 }
+
+const channelsOf = ({ from, to }: Range, after: Channel | null) => ({
+  gte: after === null ? [from] as const : [after.target, after.source + 1] as const,
+  lt: [to] as const,
+})
 
 /** The first letters for a range of buckets, as many as fit into a call. */
 export const waiting = (
@@ -85,10 +116,9 @@ export const waiting = (
   after: Channel | null,
   limit: number,
 ): ReadonlyArray<Letter> => {
-  const gte = after === null ? [range.from] as const : [after.target, after.source + 1] as const
   let length = 0
   return Array.from(Iterable.takeWhile(
-    Iterable.take(Iterable.filter(Table.range(letters, { gte, lt: [range.to] }), isOutgoing), limit),
+    Iterable.take(Iterable.filter(Table.range(letters, channelsOf(range, after)), isOutgoing), limit),
     ({ text }) => (length += text.length) <= 2 * knobs.maxLetterLength,
   ))
 }
@@ -120,45 +150,80 @@ const shelve = (channels: Channels, letter: Letter, text: string): Channels => {
   return { ...counted(channels, letter, ""), letters: Table.set(channels.letters, shelved) }
 }
 
+type Accepted = readonly [channels: Channels, hold: Hold | undefined]
+
 /** Puts a whole message into its lane. Without room there, its last letter does not count. */
-const complete = (type: string, channels: Channels, letter: Letter, end: string, nowMs: number): Channels => {
+const complete = (type: string, channels: Channels, letter: Letter, end: string, nowMs: number): Accepted => {
   const shelved = Array.from(Table.range(channels.letters, shelfOf(letter)), ({ text }) => text)
   const sent = decodeEntry(shelved.join("") + end)
   const draft = { ...sent, lane: sent.lane + Outbox.received, bucket: letter.target }
-  const kept = new Room(sent.hops).charge(draft, { type, outbox: channels.outbox, isLater: false })
-  if (Result.isFailure(kept)) return channels
-  return {
+  const kept = Holds.admit(type, channels.outbox, draft)
+  if (kept === undefined) return [channels, undefined]
+  return [{
     ...counted(channels, letter, ""),
     letters: shelved.length === 0 ? channels.letters : withoutShelf(channels.letters, letter),
-    outbox: Outbox.append(channels.outbox, kept.success, nowMs),
-  }
+    outbox: Outbox.append(channels.outbox, kept.draft, nowMs),
+  }, kept.hold]
 }
 
-const acceptOne = (type: string, channels: Channels, letter: Letter, { isReplayed, nowMs }: Now): Channels => {
+const acceptOne = (type: string, channels: Channels, letter: Letter, { nowMs }: Now): Accepted => {
   const last = receivedOn(channels, letter)
-  if (letter.number !== last.number + 1) return channels
+  if (letter.number !== last.number + 1) return [channels, undefined]
   const text = last.partial + letter.text
   if (letter.isLast) return complete(type, channels, letter, text, nowMs)
-  const isShort = isReplayed || text.length < maxPartialPieces * knobs.maxLetterLength
-  return isShort ? counted(channels, letter, text) : shelve(channels, letter, text)
+  const isShort = text.length < maxPartialPieces * knobs.maxLetterLength
+  return [isShort ? counted(channels, letter, text) : shelve(channels, letter, text), undefined]
 }
 
-/** Takes the letters for its own buckets. Returns the counters of their channels. */
+const withHolds = ({ number, source, target }: Counter, holds: ReadonlyArray<Hold>): Receipt =>
+  holds.length === 0
+    ? { source, target, number }
+    : { source, target, number, holds: Arr.dedupeWith(holds, Holds.isSame).slice(-limits.maxHoldsPerChannel) }
+
+/** Takes the letters for its own buckets. Returns a receipt for each of their channels. */
 export const accept = (
   type: string,
   before: Channels,
   letters: ReadonlyArray<Letter>,
   own: Range,
   now: Now,
-): readonly [Channels, ReadonlyArray<Counter>] => {
+): readonly [Channels, ReadonlyArray<Receipt>] => {
   const owned = letters.filter(({ target }) => contains(own, target))
-  const channels = owned.reduce((channels, letter) => acceptOne(type, channels, letter, now), before)
-  const distinct = new Map(owned.map(({ source, target }) => [`${source} ${target}`, { source, target }]))
-  return [channels, Array.from(distinct.values(), (one) => ({ ...one, number: receivedOn(channels, one).number }))]
+  const byChannel = Object.values(Arr.groupBy(owned, ({ source, target }) => `${source} ${target}`))
+  return Arr.mapAccum(byChannel, before, (channels, letters) => {
+    const [after, holds] = Arr.mapAccum(letters, channels, (channels, letter) => acceptOne(type, channels, letter, now))
+    return [after, withHolds(receivedOn(after, letters[0]), holds.filter((hold) => hold !== undefined))]
+  })
+}
+
+const changeHolds = (
+  sent: Channels["sent"],
+  channel: Channel,
+  change: (holds: ReadonlyArray<Hold>) => ReadonlyArray<Hold>,
+): Channels["sent"] => Table.modify(sent, keyOf(channel), ({ holds = [], ...row }) => withHolds(row, change(holds)))
+
+const addHolds = (sent: Channels["sent"], { holds, ...channel }: Receipt): Channels["sent"] =>
+  holds === undefined ? sent : changeHolds(sent, channel, (earlier) => [...earlier, ...holds])
+
+/** Removes holds that the receiver no longer needs. */
+export const lift = (sent: Channels["sent"], over: Held): Channels["sent"] =>
+  changeHolds(sent, over, Arr.differenceWith(Holds.isSame)(over.holds))
+
+/** The next channels with holds that lead to a range of buckets, as many as fit into a call. */
+export const held = ({ sent }: Channels, range: Range, after: Channel | null): ReadonlyArray<Held> => {
+  const rows = Table.range(sent, { index: "held", ...channelsOf(range, after) })
+  let length = 0
+  return Array.from(Iterable.takeWhile(
+    Iterable.map(
+      rows,
+      ({ holds = violated("a held channel has no holds"), source, target }) => ({ source, target, holds }),
+    ),
+    (row, at) => (length += JSON.stringify(row).length) <= limits.heldPageLength || at === 0,
+  ))
 }
 
 /** Drops letters that have arrived. After a split, the other partition may have sent very many of them. */
-export const drop = (channels: Channels, received: ReadonlyArray<Counter>): Channels => {
+export const drop = (channels: Channels, received: ReadonlyArray<Receipt>): Channels => {
   const keys = Iterable.flatMap(
     received,
     ({ number, source, target }) =>
@@ -167,6 +232,7 @@ export const drop = (channels: Channels, received: ReadonlyArray<Counter>): Chan
   return {
     ...channels,
     letters: Table.removeMany(channels.letters, [...Iterable.take(keys, knobs.lettersPerCall)]),
+    sent: received.reduce(addHolds, channels.sent),
   }
 }
 
@@ -185,7 +251,7 @@ export function* messagesIn({ letters }: Channels): Generator<Outbox.Entry> {
   }
 }
 
-const sentOn = ({ letters }: Channels, counter: Counter): Sent => {
+const sentOn = ({ letters }: Channels, { holds: _holds, ...counter }: Receipt): Sent => {
   const range = { prefix: keyOf(counter) }
   const broken = Iterable.size(Iterable.takeWhile(Table.range(letters, range), (letter) => !isFirst(letter)))
   return { ...counter, dropped: counter.number - Table.count(letters, range), broken }

@@ -20,22 +20,30 @@ interface Share {
   readonly account: Outbox.Account
   /** What one such account may hold, as a multiple of the free room. */
   readonly share: number
-  readonly words: string
 }
 
 /** The origin meets its limit first, even with its largest run. So an actor that floods a receiver leaves room for the other senders. */
 const shares: ReadonlyArray<Share> = [
-  { account: "origin", share: 1 / 8, words: "that began at" },
-  { account: "sender", share: 2, words: "from" },
-  { account: "receiver", share: 2, words: "for" },
+  { account: "origin", share: 1 / 8 },
+  { account: "sender", share: 2 },
+  { account: "receiver", share: 2 },
 ]
 
+/** What has no room for an entry: one of its accounts, or the whole tier. */
+type Full = Outbox.Account | "type"
+
+const prepositions: Record<Outbox.Account, string> = { origin: "that began at", sender: "from", receiver: "for" }
+
+/** Completes "too many messages …". */
+export const inWords = (full: Full, draft: Outbox.Charged): string =>
+  full === "type" ? "of its type" : `${prepositions[full]} ${Outbox.accounts[full](draft)}`
+
 /** All deeper work shares the last tier, so a storm of messages ends there. */
-const tierOf = (hops: number, isLater: boolean): string =>
+export const tierOf = (hops: number, isLater: boolean): string =>
   isLater ? `later ${Math.min(hops, 1)}` : `today ${Math.min(hops, 4)}`
 
 /** What one tier of an outbox held when a run first looked, to within a factor of 1.5. It takes no lock, and waits for no index. */
-class Tier {
+export class Tier {
   /** A run may add half of what was free. So it may exceed the share of its accounts, but only once. */
   private leftForRun: number
   private readonly free: number
@@ -60,11 +68,10 @@ class Tier {
   }
 
   /** Takes room for an entry, or says whose work is in the way. */
-  take(draft: Outbox.Charged): string | undefined {
-    if ((this.leftForRun -= 2 ** Outbox.chargedSizeOf(draft)) < 0) return "of its type"
-    for (const { account, share, words } of shares) {
-      const name = Outbox.accounts[account](draft)
-      if (this.heldBy(account, name) > share * this.free) return `${words} ${name}`
+  take(draft: Outbox.Charged): Full | undefined {
+    if ((this.leftForRun -= 2 ** Outbox.chargedSizeOf(draft)) < 0) return "type"
+    for (const { account, share } of shares) {
+      if (this.heldBy(account, Outbox.accounts[account](draft)) > share * this.free) return account
     }
     return undefined
   }
@@ -82,7 +89,7 @@ class Tier {
   }
 }
 
-const fitsCommonRoom = (outbox: Outbox.Outbox, draft: Outbox.Draft): boolean =>
+export const fitsCommonRoom = (outbox: Outbox.Outbox, draft: Outbox.Draft): boolean =>
   Table.weight(Table.unlocked(outbox)) + Outbox.weightOf(draft) <= knobs.outboxWeight
 
 /** A result may be far larger than its job, and cannot be refused. So results have a tier that holds up only their own actor's new jobs. */
@@ -161,9 +168,11 @@ export class Room {
       if (held > knobs.outboxWeight / 8) return Result.fail("too many results of its jobs wait")
     }
     const charged = { ...draft, origin: Outbox.originOf(type, draft), tier: tierOf(this.hops, isLater) }
-    const whose = this.tierIn(type, outbox, charged.tier).take(charged)
-    if (whose === undefined) return Result.succeed(charged)
-    return Result.fail(`too many ${isLater ? "scheduled messages" : "messages and jobs"} ${whose} wait`)
+    const full = this.tierIn(type, outbox, charged.tier).take(charged)
+    if (full === undefined) return Result.succeed(charged)
+    return Result.fail(
+      `too many ${isLater ? "scheduled messages" : "messages and jobs"} ${inWords(full, charged)} wait`,
+    )
   }
 
   private tierIn(type: string, outbox: Outbox.Outbox, name: string): Tier {

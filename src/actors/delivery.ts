@@ -59,9 +59,6 @@ function* run(type: Type, state: State, { _tag, entry }: Outbox.Variant, now: No
   return withSystem(next, { outbox })
 }
 
-const crowded =
-  'too many messages wait for other partitions; one has no room for them, or "synod partitions" shows that it is down'
-
 const misplaced = "this version expects its actor in another partition; go back to the earlier partitionKey"
 
 /** The channel of a message for another partition. Partitions never merge, so all later ones of its lane take it too. */
@@ -94,7 +91,8 @@ export function* deliver(type: Type, state: State, entry: Outbox.Entry, call: Ca
   const channel = partition && channelOf(type, entry, partition)
   if (channel !== undefined) {
     if (entry.bucket !== undefined) return yield* backOff(state, entry, misplaced, now)
-    if (!Channels.hasRoom(state.system, channel)) return yield* backOff(state, entry, crowded, now)
+    const refusal = Channels.refusalOf(type.contract.name, state.system, channel, entry)
+    if (refusal !== undefined) return yield* backOff(state, entry, refusal, now)
     return withSystem(state, Channels.post(state.system, channel, entry, now.nowMs))
   }
   if (variant._tag !== "Job") return yield* run(type, state, variant, now, call)

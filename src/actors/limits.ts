@@ -55,5 +55,14 @@ export const fullPageWeight = 2 ** 20
 /** So many letters may wait for a bucket even while other buckets hold up half of the room. */
 export const minWaitingLetters = 100
 
+/** An outbox with so many times its common room takes no overflow from other partitions. */
+export const maxFillForOverflow = 8
+
+/** A channel keeps only its latest holds, since each message writes them again. */
+export const maxHoldsPerChannel = 64
+
+/** The most text of holds that one call asks about, unless they are those of one channel. */
+export const heldPageLength = 16_384
+
 /** How many stored keys show whether a deploy has changed a partition key. */
 export const sampledKeys = 16

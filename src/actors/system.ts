@@ -15,6 +15,7 @@ import * as Admin from "./admin.ts"
 import * as Channels from "./Channels.ts"
 import type { Contract } from "./contract.ts"
 import { retry } from "./delivery.ts"
+import * as Holds from "./holds.ts"
 import * as Jobs from "./jobs/handlers.ts"
 import * as Lifecycle from "./jobs/lifecycle.ts"
 import * as Workers from "./jobs/procedures.ts"
@@ -42,6 +43,7 @@ export const whenFull: WhenFull<Procedures> = {
   _queueCancel: letIn,
   _queuePurge: letIn,
   "~letters.Drop": letIn,
+  "~letters.Lift": letIn,
   "~letters.Realign": letIn,
 }
 
@@ -102,6 +104,17 @@ export const handlersOf = (type: Type, receivers: Receivers): Handlers<Procedure
       const [channels, received] = Channels.accept(type.contract.name, state.system, letters, call.partition, now)
       return [withSystem(state, channels), received]
     },
+    *"~letters.Held"(state, { after, range }) {
+      return [state, Channels.held(state.system, range, after)]
+    },
+    *"~letters.Over"(state, { held }) {
+      const isOver = (hold: Letters.Hold) => Holds.isOver(state.system.outbox, hold)
+      const over = held.map((one) => ({ ...one, holds: one.holds.filter(isOver) }))
+      return [state, over.filter(({ holds }) => holds.length > 0)]
+    },
+    *"~letters.Lift"(state, { over }) {
+      return [withSystem(state, { sent: over.reduce(Channels.lift, state.system.sent) }), undefined]
+    },
     *"~letters.Counters"(state, range, { partition }) {
       return [state, Channels.counters(state.system, range, partition ?? range)]
     },
@@ -109,9 +122,9 @@ export const handlersOf = (type: Type, receivers: Receivers): Handlers<Procedure
       return [withSystem(state, Channels.realign(state.system, counters)), undefined]
     },
     *"~letters.Drop"(state, { received }) {
-      const { letters } = Channels.drop(state.system, received)
+      const { letters, sent } = Channels.drop(state.system, received)
       return [
-        withSystem(state, { letters }),
+        withSystem(state, { letters, sent }),
         Table.size(Table.unlocked(state.system.letters)) - Table.size(Table.unlocked(letters)),
       ]
     },

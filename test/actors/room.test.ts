@@ -19,6 +19,7 @@ const Post = Actor.make("Post", {
   rpcs: RpcGroup.make(
     Rpc.make("Pass", { payload: { steps: Schema.Array(Step), text: Schema.String } }),
     Rpc.make("Storm"),
+    Rpc.make("Mend"),
     Rpc.make("Order"),
     Rpc.make("Count", { success: Schema.Int }).annotate(ReadOnly, true),
   ),
@@ -38,12 +39,13 @@ const server = Actor.implement(Post, {
   handlers: {
     Order: () => Effect.replicateEffect(Fetch.enqueue(null), 6, { discard: true }),
     *Pass({ steps: [step, ...steps] }, self) {
-      if (self.key.startsWith("broken")) throw new Error("a bug")
+      if (self.key.startsWith("broken") && (yield* self.state) === 0) throw new Error("a bug")
       if (step === undefined) return void (yield* self.update((count) => count + 1))
       const { Pass } = Post.send(step.to, step.afterMs > 0 ? { after: step.afterMs } : undefined)
       for (let sent = 0; sent < step.count; sent++) yield* Pass({ steps, text: "x".repeat(step.length) })
     },
     Storm: (_, { key }) => Effect.forEach("ab", (letter) => Post.send(key + letter).Storm(), { discard: true }),
+    Mend: (_, self) => self.set(1),
     Count: (_, self) => self.state,
   },
 })
@@ -153,14 +155,40 @@ test("the largest runs of one sender leave others room at its receiver", functio
   yield* pass("ann", to("broken"))
 })
 
-test("a sender that is stuck at another partition leaves its receiver's bucket open to other buckets", function* () {
-  const { bucketOf } = contractOf(Post, "Post")
-  const find = (name: string, fits: (bucket: number) => boolean) =>
-    Array.from({ length: 5000 }, (_, n) => `${name} ${n}`).find((key) => fits(bucketOf(key)))!
-  const broken = find("broken", (bucket) => bucket >= 128)
-  const near = find("near", (bucket) => bucket === bucketOf(broken))
-  yield* fill(() => Effect.delay(pass("eve", to(broken, { count: 20, length: 100 })), 100))
-  yield* pass(find("good", (bucket) => bucket < 128 && bucket !== bucketOf("eve")), to(near))
-  yield* Effect.sleep("2 seconds")
-  expect(yield* countOf(near)).toBe(1)
+const { bucketOf } = contractOf(Post, "Post")
+const find = (name: string, fits: (bucket: number) => boolean) =>
+  Array.from({ length: 5000 }, (_, n) => `${name} ${n}`).find((key) => fits(bucketOf(key)))!
+const broken = find("broken", (bucket) => bucket >= 128)
+const near = find("near", (bucket) => bucket === bucketOf(broken))
+
+test(
+  "a sender that is stuck at another partition holds up nobody else, even between the same two buckets",
+  function* () {
+    yield* fill(() => Effect.delay(pass("eve", to(broken, { count: 20, length: 100 })), 100))
+    yield* pass(find("good", (bucket) => bucket < 128 && bucket !== bucketOf("eve")), to(near))
+    yield* pass(find("twin", (bucket) => bucket === bucketOf("eve")), to(near))
+    yield* Effect.sleep("2 seconds")
+    expect(yield* countOf(near)).toBe(2)
+  },
+  2,
+)
+
+test("what is held back for a full partition is listed, and arrives later, also under another leader", function* () {
+  const accepted = yield* fill(() => Effect.delay(pass("eve", to(broken)), 100))
+  const home = Effect.provideService(ReplicatedClient, (yield* ReplicatedClient).partitions!.home)
+  expect((yield* home(listed)).rows[0]?.fault?.error).toContain('that began at Post/"eve" wait in another partition')
+  const cluster = yield* TestCluster
+  yield* cluster.crash(yield* cluster.leader)
+  yield* (yield* Post.client)(broken).Mend()
+  yield* Effect.sleep("1 minute")
+  expect(yield* countOf(broken)).toBe(1 + accepted)
+}, 2)
+
+test("two full partitions that pass messages back and forth never wait for each other", function* () {
+  const steps = (here: string, there: string) =>
+    Array.from({ length: 8 }, (_, n) => to(n % 2 === 0 ? here : there, { afterMs: n === 0 ? 5000 : 0 }))
+  const there = yield* fill(() => pass("eve", ...steps("eve", "ann")))
+  const back = yield* fill(() => pass("ann", ...steps("ann", "eve")))
+  yield* Effect.sleep("1 minute")
+  expect([yield* countOf("ann"), yield* countOf("eve")]).toEqual([there, back])
 }, 2)

@@ -7,7 +7,8 @@ import { Clock, Effect, Stream } from "effect"
 import { knobs } from "../../internal/knobs.ts"
 import { ownerOf, type Partition, type Range } from "../../model/Partition.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
-import type { Channel, contractOf, Counter } from "../../services/partitions/letters.ts"
+import { saysNoProcedure } from "../../replicated/wire/wording.ts"
+import type { Channel, contractOf, Counter, Held } from "../../services/partitions/letters.ts"
 import { clientAt, type Duty } from "./duty.ts"
 
 /** How long a partition may refuse letters before a warning, and how often that is repeated. */
@@ -34,9 +35,11 @@ const isRefused = (letter: Counter, received: ReadonlyArray<Counter>): boolean =
     source === letter.source && target === letter.target && number < letter.number
   )
 
-/** Runs until a call fails. It goes round the channels, so one whose receiver has no room holds up no others. */
-export const carry = Effect.fnUntraced(
-  function* (duty: Duty, { client, live, name }: ReturnType<typeof contractOf>, to: Partition, range: Range) {
+type Actor = ReturnType<typeof contractOf>
+
+/** Goes round the channels, so one whose receiver has no room holds up no others. */
+const passLetters = Effect.fnUntraced(
+  function* (duty: Duty, { client, live, name }: Actor, to: Partition, range: Range) {
     const warn = warnerOf(name, to)
     const [here, there] = [yield* client, yield* clientAt(duty, to, client)]
     const { directory, from } = duty.local.ownership.state
@@ -63,5 +66,35 @@ export const carry = Effect.fnUntraced(
       if (dropped === 0) yield* Effect.sleep("250 millis")
     }
   },
-  (effect, { partitions }) => Effect.provideService(effect, ReplicatedClient, partitions.home),
 )
+
+/** While the receiver has holds on channels, asks it every second which of them are over. */
+const liftHolds = Effect.fnUntraced(function* (duty: Duty, { client, live }: Actor, to: Partition, range: Range) {
+  const [here, there] = [yield* client, yield* clientAt(duty, to, client)]
+  // A partition that has gone back to an older version refuses letters instead.
+  const overAmong = (held: ReadonlyArray<Held>) =>
+    Effect.catchTag(
+      there["~letters.Over"]({ held }),
+      "Rejected",
+      (error) => saysNoProcedure(error.problem) ? Effect.succeed(held) : Effect.fail(error),
+    )
+  const first = live["~letters.Held"]({ range, after: null })
+  while (true) {
+    yield* Stream.runHead(Stream.filter(first, ({ length }) => length > 0))
+    for (let after: Channel | null = null;;) {
+      const held: ReadonlyArray<Held> = yield* here["~letters.Held"]({ range, after })
+      const last = held.at(-1)
+      if (last === undefined) break
+      const over = yield* overAmong(held)
+      if (over.length > 0) yield* here["~letters.Lift"]({ over })
+      after = { source: last.source, target: last.target }
+    }
+    yield* Effect.sleep("1 second")
+  }
+})
+
+/** Runs until a call fails. */
+export const carry = (duty: Duty, actor: Actor, to: Partition, range: Range): Effect.Effect<never, Error> =>
+  Effect.raceFirst(passLetters(duty, actor, to, range), liftHolds(duty, actor, to, range)).pipe(
+    Effect.provideService(ReplicatedClient, duty.partitions.home),
+  )

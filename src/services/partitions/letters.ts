@@ -21,6 +21,22 @@ export type Channel = typeof Channel.Type
 export const Counter = Schema.Struct({ ...Channel.fields, number: Schema.Natural })
 export type Counter = typeof Counter.Type
 
+/** Asks a sender to keep back the messages of one account, at one step of their chains. See `actors/holds.ts`. */
+export const Hold = Schema.Struct({
+  account: Schema.Literals(["origin", "sender", "receiver"]),
+  name: Schema.String,
+  hops: Schema.Natural,
+})
+export type Hold = typeof Hold.Type
+
+/** A counter, with the holds on its channel if there are any. */
+export const Receipt = Schema.Struct({ ...Counter.fields, holds: Schema.optionalKey(Schema.Array(Hold)) })
+export type Receipt = typeof Receipt.Type
+
+/** Some holds on one channel. */
+export const Held = Schema.Struct({ ...Channel.fields, holds: Schema.Array(Hold) })
+export type Held = typeof Held.Type
+
 /** A message as text, or a piece of a long one. */
 export const Letter = Schema.Struct({ ...Counter.fields, text: Schema.String, isLast: Schema.Boolean })
 export type Letter = typeof Letter.Type
@@ -42,10 +58,16 @@ export const Procedures = RpcGroup.make(
   // Takes each letter that is the next of its channel, and returns the counters of the channels that end here.
   Rpc.make(acceptLetters, {
     payload: { sender: Sender, letters: Schema.Array(Letter) },
-    success: Schema.Array(Counter),
+    success: Schema.Array(Receipt),
   }),
-  // Drops the letters that those counters cover, and returns how many they were.
-  Rpc.make("~letters.Drop", { payload: { received: Schema.Array(Counter) }, success: Schema.Natural }),
+  // Drops the letters that those counters cover, and returns how many they were. It also stores the new holds.
+  Rpc.make("~letters.Drop", { payload: { received: Schema.Array(Receipt) }, success: Schema.Natural }),
+  // The sender's next channels with holds. The receiver says which of those are over, and the sender lifts them.
+  Rpc.make("~letters.Held", { payload: { range: Range, after: Schema.NullOr(Channel) }, success: Schema.Array(Held) })
+    .annotate(ReadOnly, true),
+  Rpc.make("~letters.Over", { payload: { held: Schema.Array(Held) }, success: Schema.Array(Held) })
+    .annotate(ReadOnly, true),
+  Rpc.make("~letters.Lift", { payload: { over: Schema.Array(Held) } }),
   // After a restore: this partition's ends of the channels that lead to a range of buckets, and their repair.
   Rpc.make("~letters.Counters", {
     payload: Range,
