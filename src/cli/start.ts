@@ -37,6 +37,7 @@ import { variableOf } from "../serve/settings/load.ts"
 import type { Member } from "../serve/settings/Member.ts"
 import type { Settings } from "../serve/settings/settings.ts"
 import { noPartitions, PartitionRefused } from "../services/partitions/contract.ts"
+import { endedByJob } from "../services/workers.ts"
 import { clusterIn } from "../storage/sqlite/backup.ts"
 import { filesOf } from "../storage/sqlite/files.ts"
 import { ofOwnNodes } from "./cluster.ts"
@@ -241,12 +242,13 @@ const keysIn = Effect.fnUntraced(function* (directory: string, members: Readonly
   })
 })
 
-/** Prints the output of a process line by line, with the name of its node in front. */
-const printOutput = <E>(node: string, output: Stream.Stream<Uint8Array, E>): Effect.Effect<void, E, Stdio.Stdio> =>
+/** Prints the output of a process line by line, with the name of its node in front. Returns whether a job has ended it. */
+const printOutput = <E>(node: string, output: Stream.Stream<Uint8Array, E>): Effect.Effect<boolean, E, Stdio.Stdio> =>
   output.pipe(
     Stream.decodeText,
     Stream.splitLines,
-    Stream.runForEach((line) => printWords([`${node} │ ${line}`])),
+    Stream.tap((line) => printWords([`${node} │ ${line}`])),
+    Stream.runFold(() => false, (wasJob, line) => wasJob || line === endedByJob),
   )
 
 /** The signals that stop a program. */
@@ -265,7 +267,7 @@ const nextSignal = Effect.andThen(
   }),
 )
 
-/** Runs the process of a node, and prints its output. Returns its exit code, or `undefined` if it was killed. */
+/** Runs the process of a node, and prints its output. Returns its exit code, or `undefined` if a signal or a job has killed it. */
 const runNode = Effect.fnUntraced(function* (label: string, directory: string, env: Environment) {
   const { args, command } = Self.command()
   const child = yield* ChildProcess.make(command, [...args, "serve"], {
@@ -277,8 +279,12 @@ const runNode = Effect.fnUntraced(function* (label: string, directory: string, e
   // Print everything that a node says until it has stopped. A second signal kills a node that takes too long.
   const said = yield* Effect.forkChild(printOutput(label, child.all), { uninterruptible: true })
   const stop = Effect.raceFirst(child.kill(), Effect.andThen(nextSignal, child.kill({ killSignal: "SIGKILL" })))
-  yield* Effect.onInterrupt(Fiber.join(said), () => Effect.andThen(Effect.ignore(stop), Fiber.await(said)))
-  return Option.getOrUndefined(yield* Effect.option(child.exitCode))
+  const wasJob = yield* Effect.onInterrupt(
+    Fiber.join(said),
+    () => Effect.andThen(Effect.ignore(stop), Fiber.await(said)),
+  )
+  const code = yield* Effect.option(child.exitCode)
+  return wasJob ? undefined : Option.getOrUndefined(code)
 }, Effect.scoped)
 
 /** Restarts a node that is killed, but not one that fails: it would fail again. */

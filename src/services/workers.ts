@@ -13,6 +13,9 @@ export const TakesJobs: Context.Reference<boolean> = Context.Reference<boolean>(
   defaultValue: () => true,
 })
 
+/** What a process prints when a job ends it. The job has chosen the exit code, so only this tells a supervisor. */
+export const endedByJob = 'a job has called exit; "synod queues list" will show its lost attempt'
+
 type Command = "serve" | "dev" | "work"
 
 /** The command whose process this is. A process that belongs to the program is never ended for a job. Default: none. */

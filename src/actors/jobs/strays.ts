@@ -13,6 +13,7 @@ import { once } from "../../internal/memoize.ts"
 import { type Callback, wrapEmitters, wrapTimers } from "../../internal/private/denoCallbacks.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
+import { endedByJob } from "../../services/workers.ts"
 
 type Blame = (error: unknown) => void
 
@@ -81,9 +82,7 @@ const traced = (emit: Callback): Callback => {
 
 /** Otherwise nothing would say why the process has ended. */
 const onExit = (): void => {
-  if (current().getStore() !== undefined) {
-    console.error('a job has called exit; "synod queues list" will show its lost attempt')
-  }
+  if (current().getStore() !== undefined) console.error(endedByJob)
 }
 
 /** Deno calls the listeners of `AbortSignal.timeout` in no context, so an attempt's signal gets a plain timer. Returns a function that undoes this. */
