@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { Clock, Effect, Option, Record, Result, type Schema, SchemaIssue } from "effect"
+import { Clock, Effect, Formatter, Option, Record, Result, type Schema, SchemaIssue } from "effect"
 import { memoize } from "effect/Function"
 import type * as Rpc from "effect/rpc/Rpc"
 import type { ActorKey } from "../model/ActorKey.ts"
@@ -249,6 +249,9 @@ export class Turn implements Running {
   }
 
   private setTimer(name: string, message: Message, timing: unknown): Effect.Effect<void> {
+    if (typeof name !== "string" && !isReplayed(this.info)) {
+      return Effect.die(new TypeError(`the name of a timer is ${Formatter.format(name)}; use a string`))
+    }
     return Effect.zipWith(this.draftOf(message), this.date, (draft, todayMs) => {
       this.checkWrite()
       this.create()

@@ -175,6 +175,12 @@ inCluster("a time that is no option is refused with the cure", function* () {
   }
 })
 
+inCluster("so is a timer whose name is no string", function* () {
+  expect(yield* defectOf(run((room) => room.timer(7 as never, { at: 0 }).Run(tell(""))))).toContain(
+    "is 7; use a string",
+  )
+})
+
 const attic = { ...hall, name: "attic" }
 const topicOf = (key: typeof hall) => F.look((room) => room.state, key)
 

@@ -6,6 +6,7 @@
 import { Effect, Option, Result, Stream } from "effect"
 import { createHash } from "node:crypto"
 import { contractOf } from "../../actors/admin.ts"
+import { leaseOf } from "../../actors/jobs/Progress.ts"
 import { type Entry, keyOf, type Variant, variantOf } from "../../actors/Outbox.ts"
 import { counted } from "../../internal/counted.ts"
 import type { Partition } from "../../model/Partition.ts"
@@ -127,17 +128,23 @@ const nameOf = (actor: { readonly type: string; readonly key: unknown } | null):
 
 const head = ["id", "kind", "state", "sender", "receiver", "procedure", "attempts", "error"]
 
-const cellsOf = ({ attempts, error, id, kind, procedure, receiver, sender, state }: ReturnType<typeof describe>) =>
-  [id, kind, state, nameOf(sender), nameOf(receiver), procedure, `${attempts}`, error].map(startOf)
+/** In JSON, all healthy entries have the state "waiting", and programs count on that. People also see which jobs run. */
+const stateInWords = (entry: Entry): string => leaseOf(entry.progress) === undefined ? stateOf(entry) : "running"
+
+const cellsOf = (found: Found) => {
+  const { attempts, error, id, kind, procedure, receiver, sender } = describe(found)
+  const state = stateInWords(found.entry)
+  return [id, kind, state, nameOf(sender), nameOf(receiver), procedure, `${attempts}`, error].map(startOf)
+}
 
 /** Prints up to `limit` entries that are stuck or have failed. With `wantsAll`, also those that only wait. */
 export const list = Effect.fnUntraced(function* (type: string | undefined, wantsAll: boolean, limit: number) {
   const { lack, types } = yield* typesOf(type)
   const found = yield* Stream.runCollect(Stream.take(entriesOf(types, !wantsAll), limit + 1))
-  const shown = found.slice(0, limit).map(describe)
+  const shown = found.slice(0, limit)
   const none = wantsAll ? "no message, timer or job waits" : "no message, timer or job is stuck or has failed"
   if (shown.length > 0 || lack === undefined) {
-    yield* printAll(shown, shown.length === 0 ? none : tableOf([head, ...shown.map(cellsOf)]))
+    yield* printAll(shown.map(describe), shown.length === 0 ? none : tableOf([head, ...shown.map(cellsOf)]))
   }
   if (found.length > limit) yield* printError(`There are more than these ${limit}. Raise --limit to see them.`)
   if (lack !== undefined) return yield* Effect.fail(lack)
@@ -157,10 +164,11 @@ const find = Effect.fnUntraced(function* (type: string | undefined, id: string) 
 
 /** Prints an entry with its payload and its whole error. */
 export const show = Effect.fnUntraced(function* (type: string | undefined, id: string) {
-  const shown = describe(yield* find(type, id))
+  const found = yield* find(type, id)
+  const shown = describe(found)
   const { attempts, payload, receiver, sender } = shown
   const texts = { sender: nameOf(sender), receiver: nameOf(receiver), payload: JSON.stringify(payload) }
-  yield* print(shown, fieldsOf({ ...shown, ...texts, attempts: `${attempts}` }))
+  yield* print(shown, fieldsOf({ ...shown, ...texts, state: stateInWords(found.entry), attempts: `${attempts}` }))
 })
 
 /** Tries an entry again at once. */

@@ -47,8 +47,6 @@ const checkCluster = Effect.fnUntraced(function* (chosen: ReadonlyArray<Work>) {
   while (true) {
     const nodes = yield* client.status
     const served = nodes.flatMap(({ status }) => Result.getOrUndefined(status)?.services ?? []).map(({ name }) => name)
-    const refusing = nodes.find(({ isRefused }) => isRefused)
-    if (served.length === 0 && refusing !== undefined) return yield* Effect.fromResult(refusing.status)
     const stray = chosen.find(({ users }) => !served.some((name) => users.has(name)))
     if (served.length > 0) {
       if (stray === undefined) return
@@ -57,6 +55,8 @@ const checkCluster = Effect.fnUntraced(function* (chosen: ReadonlyArray<Work>) {
       )
     }
     yield* Effect.forEach(chosen.slice(0, 1), checkAccess)
+    const refusing = nodes.find(({ isRefused }) => isRefused)
+    if (refusing !== undefined) return yield* Effect.fromResult(refusing.status)
     yield* Effect.sleep("1 second")
   }
 })

@@ -1,9 +1,14 @@
 /** Workers in real processes: a node's own, and those of `synod work`. */
 import { join } from "node:path"
 import { expect, it } from "vitest"
-import { freePorts, output, run, temporaryDirectory } from "../../cli/program.ts"
+import { boot, freePorts, output, run, temporaryDirectory } from "../../cli/program.ts"
 
 const program = new URL("./program.ts", import.meta.url).pathname
+
+const giveAt = async (address: string, text: string) => {
+  const init = { method: "POST", headers: { "content-type": "application/json" }, body: JSON.stringify({ text }) }
+  while (!(await fetch(`http://${address}/v1/actors/Boss/Give`, init).catch(() => undefined))?.ok);
+}
 
 const startNode = async (env: Record<string, string> = {}) => {
   const port = freePorts()
@@ -12,11 +17,7 @@ const startNode = async (env: Record<string, string> = {}) => {
   const node = run(["serve", ...flags, "--directory", join(temporaryDirectory(), "a")], { ...secret, ...env }, program)
   await node.printed(/leads/)
   const address = `127.0.0.1:${port + 1}`
-  const give = async (text: string) => {
-    const init = { method: "POST", headers: { "content-type": "application/json" }, body: JSON.stringify({ text }) }
-    while (!(await fetch(`http://${address}/v1/actors/Boss/Give`, init).catch(() => undefined))?.ok);
-  }
-  return { node, address, give }
+  return { node, address, give: (text: string) => giveAt(address, text) }
 }
 
 it("an error that escapes from an attempt ends its job, and any other still ends the node", async () => {
@@ -43,6 +44,7 @@ it("a node without workers says so, and synod work takes its jobs, and gives the
   await first.printed(/attempt 1 at waits/)
   const metrics = await (await fetch(`http://${address}/metrics`)).text()
   expect(metrics).toMatch(/^synod_queue_jobs\{(?=.*queue="job\/Task")(?=.*state="running").*\} 1$/m)
+  expect((await output(program, ["messages", "list", "--all", "--nodes", address])).out).toMatch(/job +\| running/)
   await first.stop("SIGTERM")
   expect(first.lines.join("\n")).toMatch(/an error has escaped from the job/)
   const listed = JSON.parse((await output(program, ["messages", "list", "--all", "--json", "--nodes", address])).out)
@@ -84,8 +86,18 @@ it("a worker without the token fails although an actor is open, and with it the 
     code: 1,
     err: expect.stringContaining("token"),
   })
+  const { err } = await output(program, ["work", "--nodes", address, "--token", "a-token-of-another-cluster"])
+  expect(err).toMatch(/ERROR\s+\S+ does not take the token/)
   for (const group of ["messages", "queues"]) {
     const { code, err } = await output(program, [group, "list", "--nodes", address, "--token", token])
     expect([code, err]).toEqual([0, expect.not.stringContaining("~partitions")])
   }
+})
+
+it("synod start restarts a node whose job has called exit", async () => {
+  const cluster = boot({}, program)
+  await cluster.up()
+  await giveAt(`127.0.0.1:${cluster.port + 100}`, "exits")
+  await cluster.printed(/restarts in|not restarted/)
+  expect(cluster.lines.join("\n")).toMatch(/a job has called exit[^]*restarts in a second/)
 })
