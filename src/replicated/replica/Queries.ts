@@ -12,6 +12,7 @@ import type { ServiceInstance } from "../machine/ServiceInstance.ts"
 import type { Timestamp } from "../machine/Timestamp.ts"
 import type { Lock } from "../machine/transactions/locks.ts"
 import { SpeculativeRun } from "../machine/transactions/SpeculativeRun.ts"
+import { jsonOfExit } from "../wire/frames.ts"
 import type * as messages from "../wire/messages.ts"
 import type { Core } from "./core.ts"
 import type { Accepted } from "./payloads.ts"
@@ -228,6 +229,8 @@ export class Queries {
       momentOf(located.service),
       speculation ?? readSet,
     )
+    // A long answer costs more than its handler. Its JSON is kept, so making it here only moves that time into the run.
+    if (readSet !== undefined) jsonOfExit(exit)
     const locks = speculation && machine.transactions.locksToAwait(speculation.finish().lockSet, awaited)
     const { hasToldTime, mayKnowCaller: hasCaller, obstacle } = machine
     const basis = readSet && { reads: readSet.finish(), hasTime: hasToldTime || readSet.hasReadDate, hasCaller }

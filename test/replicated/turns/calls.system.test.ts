@@ -1,6 +1,7 @@
 import { expect, it } from "@effect/vitest"
 import { Clock, Duration, Effect, Exit, Fiber, References, Schema, Stream } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
+import { vi } from "vitest"
 import { Actor, ReadOnly, ReplicatedClient, TimeLimit, Transaction } from "@synod/synod"
 import { busyFor, TestCluster } from "@synod/synod/testing"
 
@@ -12,6 +13,7 @@ const Mill = Actor.make("Mill", {
     Rpc.make("Grind", { payload, success: Schema.Int }),
     Rpc.make("Spread", { payload }),
     Rpc.make("Pour", { payload: { length: Schema.Int }, success: Schema.String }),
+    Rpc.make("Show", { payload: { length: Schema.Int }, success: Schema.String }).annotate(ReadOnly, true),
     Rpc.make("Burst", { payload: { length: Schema.Int } }),
     Rpc.make("Hurry", { payload }).annotate(TimeLimit, "100 millis"),
     Rpc.make("Weigh", { payload, success: Schema.Int }).annotate(ReadOnly, true),
@@ -28,6 +30,7 @@ const server = Actor.implement(Mill, {
     Grind: ({ ms }, mill) => Effect.andThen(spend(ms), mill.update((sacks) => sacks + 1)),
     Spread: (each) => Effect.forEach(Array(50).keys(), (n) => Mill.send(`${n}`).Grind(each), { discard: true }),
     Pour: ({ length }) => Effect.succeed("x".repeat(length)),
+    Show: ({ length }) => Effect.succeed("~".repeat(length)),
     Burst: ({ length }) => Effect.die(new Error("x".repeat(length))),
     Hurry: ({ ms }) => spend(ms),
     Weigh: ({ ms }, mill) => (weighings++, Effect.andThen(spend(ms), mill.state)),
@@ -202,4 +205,18 @@ it.effect("a burst for a healthy actor passes a full client whole, and so does t
     const [took, [exits]] = yield* Effect.timed(Effect.all([burst("good", 0, 200), ofWorker]))
     expect(exits.every(Exit.isSuccess)).toBe(true)
     expect(Duration.toMillis(took)).toBeLessThan(1000)
+  }).pipe(onCluster))
+
+it.effect("the time for the JSON of a live answer counts towards its run", () =>
+  Effect.gen(function* () {
+    const { stringify } = JSON
+    using _ = vi.spyOn(JSON, "stringify").mockImplementation((value, ...rest) => {
+      if (value?._tag === "Success" && value.value?.[0] === "~") busyFor(20)
+      return stringify(value, ...rest)
+    })
+    const [at, context] = [yield* Mill.client, yield* Effect.context<ReplicatedClient>()]
+    const readers = Array.from({ length: 40 }, (_, n) => Stream.runDrain(Mill.live("bad").Show({ length: 1 + n })))
+    yield* at("bad").Grind({ ms: 0 })
+    const all = Effect.provide(Effect.all(readers, { concurrency: 40 }), context)
+    expect(Math.max(...yield* waitsBeside(all, 15))).toBeLessThan(120)
   }).pipe(onCluster))
