@@ -51,7 +51,7 @@ export interface Options<Payload, Success, Error, E> {
 
 /** The options of `enqueue`. */
 export interface EnqueueOptions {
-  /** Jobs of one actor with the same key here run one at a time, in their order. Default: no order. */
+  /** One actor's jobs of this kind with the same key here run one at a time, in their order. Default: no order. */
   readonly orderBy?: string | number | undefined
   /** The name by which `cancel` finds it. Several jobs may share one. Default: none. */
   readonly name?: string | undefined

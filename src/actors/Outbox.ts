@@ -157,7 +157,7 @@ export const Outbox = Table.schema(Entry, {
   indexes: {
     faulty: ({ fault }) => fault === undefined ? null : true,
     jobStates: ({ procedure, progress }) => progress && placeOf(procedure, progress),
-    jobTurns: ({ actor, procedure, progress }) => progress && turnOf(procedure, actor, progress),
+    jobRounds: ({ actor, procedure, progress }) => progress && turnOf(procedure, actor, progress),
     jobLosses: ({ procedure, progress }) => progress && lossOf(procedure, progress),
     jobIds: ({ id, progress }) => progress && id,
     jobNames: ({ actor, name, procedure }) => name === undefined ? null : [actor, procedure, name] as const,

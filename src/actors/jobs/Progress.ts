@@ -4,6 +4,7 @@
  * @module
  */
 import { Schema } from "effect"
+import { ofText } from "../../model/hash.ts"
 import type { JobState } from "../../services/stores/queue/operators.ts"
 import { queueOf } from "../../services/stores/queue/ofActors.ts"
 
@@ -99,20 +100,27 @@ export const placeOf = (job: string, progress: Progress) => [queueOf(job), state
 /** The lines that a claim looks at. */
 export type Line = "ready" | "suspect" | "running" | "paused"
 
+/** Where an actor stands in a round. By its plain key, a round would never end while ever higher keys arrive. */
+export const positionOf = (actor: string): string => `${(ofText(actor) >>> 0).toString(16).padStart(8, "0")}${actor}`
+
+/** So many retries go before the new jobs of their actor, and keep to their Schedule. Endless ones must not starve those. */
+const promptRetries = 16
+
 /** Where a job stands in its line. Stored rows have these keys too. */
 export const turnOf = (
   job: string,
   actor: string,
-  { aloneMs, sinceMs, stage }: Progress,
-): readonly [job: string, line: Line, actor: string, sinceMs: number] | undefined => {
+  { aloneMs, attempts, sinceMs, stage }: Progress,
+): readonly [job: string, line: Line, position: string, rank: number, sinceMs: number] | undefined => {
+  const isPrompt = attempts > 0 && attempts <= promptRetries
   switch (stage._tag) {
     case "Ready":
-      return [job, aloneMs === undefined ? "ready" : "suspect", actor, sinceMs]
+      return [job, aloneMs === undefined ? "ready" : "suspect", positionOf(actor), isPrompt ? 0 : 1, sinceMs]
     case "Running":
     case "Stopping":
-      return [job, "running", actor, sinceMs]
+      return [job, "running", positionOf(actor), 0, sinceMs]
     case "Paused":
-      return [job, "paused", "", sinceMs]
+      return [job, "paused", "", 0, sinceMs]
     default:
       return undefined
   }

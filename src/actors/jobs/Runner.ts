@@ -53,7 +53,7 @@ const abandonedAfter =
     )
 
 const blocked = "ends, because it has stood still for too long while a job ran; look for an endless loop in " +
-  'the jobs that "synod queues list" shows with a lost attempt'
+  'the jobs that "synod queues list" shows with a lost attempt, or lower their "concurrency" if they block'
 
 /** An attempt that blocks cannot be interrupted. A node has more to lose than a worker, so it waits for the whole timeout. */
 const limitBlocking = ({ timeout }: Work): Effect.Effect<void, never, Scope.Scope> =>
@@ -66,7 +66,10 @@ const limitBlocking = ({ timeout }: Work): Effect.Effect<void, never, Scope.Scop
 const textOf = ({ cause, message, name }: Error): string =>
   name === "UnknownError" && cause !== undefined ? `${message}: ${messageOf(cause)}` : message || name
 
-const reasonOf = (cause: Cause.Cause<unknown>): string => shortened(Cause.prettyErrors(cause).map(textOf).join("; "))
+const unprintable = "its error cannot be printed; look for a getter or a toJSON that throws"
+
+const reasonOf = (cause: Cause.Cause<unknown>): string =>
+  shortened(Result.getOrElse(Result.try(() => Cause.prettyErrors(cause).map(textOf).join("; ")), () => unprintable))
 
 /** How an attempt has ended. A retry comes with its running Schedule. */
 type Conclusion =

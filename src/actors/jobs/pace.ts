@@ -1,52 +1,92 @@
 /**
- * Keeps attempts that block from beginning back to back. Their times would add up, and the process could renew no lease meanwhile.
+ * Keeps attempts that block from running back to back. Their times would add up, and the process could renew no lease meanwhile.
+ *
+ * The fibers of attempts get a scheduler that holds them back for a moment after the process has stood still. It cannot
+ * hold back the code within an async function.
  *
  * @module
  */
-import { Clock, Effect, Fiber, Semaphore } from "effect"
+import { Clock, Context, Effect, Number, Scheduler } from "effect"
 import { memoize } from "effect/Function"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 
-/** After an attempt has blocked its process for so long, no other begins for at least `pauseMs`. Shorter blocks add up. */
+/** After the process has stood still for so long, all attempts pause for a moment. Shorter blocks add up. */
 const blockedMs = 1000
-const pauseMs = 250
+const pauseMs = { minimum: 250, maximum: 2500 }
 
-/** A shorter start does not count. */
-const noticeableMs = 25
+/** A timer of this length shows a block by being late. */
+const probeMs = 25
 
-/** The first starts of a burst are watched for a millisecond, in case they yield before they block. Watching all would slow quick jobs. */
-const watchedStarts = 3
+type After = (ms: number, task: () => void) => void
 
-/** The pace of one process. A simulated process has a clock of its own. */
-const paceOf = memoize((_: Clock.Clock) => ({
-  usedMs: 0,
-  quickStarts: 0,
-  latestMs: -Infinity,
-  pausesUntilMs: -Infinity,
-  oneAtATime: Semaphore.makeUnsafe(1),
-}))
+/** The pace of one process. */
+class Pace {
+  private usedMs = 0
+  private pausesUntilMs = -Infinity
+  /** From when the timer counts as late; `undefined` if none is set. */
+  private lateFromMs: number | undefined
+  private readonly clock: Clock.Clock
 
-const begin = Effect.fnUntraced(function* <A, R>(attempt: Effect.Effect<A, never, R>, clock: Clock.Clock) {
-  const pace = paceOf(clock)
-  if (pace.pausesUntilMs > monotonicMs(clock)) yield* Effect.sleep(pace.pausesUntilMs - monotonicMs(clock))
-  const beganMs = monotonicMs(clock)
-  const fiber = yield* Effect.forkChild(attempt, { startImmediately: true })
-  if (beganMs - pace.latestMs >= noticeableMs) pace.quickStarts = 0
-  pace.latestMs = beganMs
-  if (pace.quickStarts++ < watchedStarts) yield* Effect.sleep(1)
-  const ms = monotonicMs(clock) - beganMs
-  if (ms >= noticeableMs) pace.usedMs += ms
-  if (pace.usedMs >= blockedMs) {
-    pace.usedMs = 0
-    // After a long block, the process may have to connect again.
-    pace.pausesUntilMs = beganMs + ms + Math.max(pauseMs, ms / 4)
+  constructor(clock: Clock.Clock) {
+    this.clock = clock
   }
-  return fiber
-})
 
-/** Runs an attempt, once it may begin. Only a block at its start counts. */
+  /** How long a fiber must wait before it goes on. If it need not, the time that it then blocks is counted. */
+  waitMs(after: After): number {
+    const nowMs = this.count()
+    if (nowMs < this.pausesUntilMs) return this.pausesUntilMs - nowMs
+    if (this.lateFromMs !== undefined) return 0
+    this.lateFromMs = nowMs + probeMs
+    after(probeMs, () => {
+      this.count()
+      this.lateFromMs = undefined
+    })
+    return 0
+  }
+
+  /** Counts the block that has just ended, if any. Returns the time. */
+  private count(): number {
+    const nowMs = monotonicMs(this.clock)
+    const ms = nowMs - (this.lateFromMs ?? nowMs)
+    if (ms < probeMs) return nowMs
+    this.lateFromMs = nowMs
+    this.usedMs += ms
+    if (this.usedMs < blockedMs) return nowMs
+    this.usedMs = 0
+    // After a long block, the process may have to connect again.
+    this.pausesUntilMs = nowMs + Number.clamp(ms / 4, pauseMs)
+    return nowMs
+  }
+}
+
+/** A simulated process has a clock of its own. */
+const paceOf = memoize((clock: Clock.Clock) => new Pace(clock))
+
+const schedulerIn = (context: Context.Context<never>): Scheduler.Scheduler => {
+  const own = Context.get(context, Scheduler.Scheduler)
+  const pace = paceOf(Context.get(context, Clock.Clock))
+  const after: After = (ms, task) => void Effect.runForkWith(context)(Effect.sleep(Math.ceil(ms))).addObserver(task)
+  const whenFree = (task: () => void) => (): void => {
+    const ms = pace.waitMs(after)
+    if (ms > 0) after(ms, whenFree(task))
+    else task()
+  }
+  return {
+    executionMode: own.executionMode,
+    // The first operation is the one with which a fiber begins or resumes.
+    shouldYield: (fiber) => own.shouldYield(fiber) || (fiber.currentOpCount === 1 && pace.waitMs(after) > 0),
+    makeDispatcher: () => {
+      const dispatcher = own.makeDispatcher()
+      return {
+        scheduleTask: (task, priority) => dispatcher.scheduleTask(whenFree(task), priority),
+        flush: () => dispatcher.flush(),
+      }
+    },
+  }
+}
+
+/** Runs an attempt, and all fibers that it forks, at the pace of its process. */
 export const paced = <A, R>(attempt: Effect.Effect<A, never, R>): Effect.Effect<A, never, R> =>
-  Effect.flatMap(
-    Clock.Clock,
-    (clock) => Effect.flatMap(paceOf(clock).oneAtATime.withPermit(begin(attempt, clock)), Fiber.join),
+  Effect.contextWith((context: Context.Context<never>) =>
+    Effect.provideService(attempt, Scheduler.Scheduler, schedulerIn(context))
   )

@@ -1,5 +1,5 @@
 /**
- * Decides which job a worker gets next. Actors take turns in the order of their keys, and one with fewer running attempts goes
+ * Decides which job a worker gets next. Actors take turns in a fixed order, and one with fewer running attempts goes
  * first. So the backlog of one actor makes another wait only until some attempt ends.
  *
  * Nothing here takes a lock, so a transaction holds up only the jobs that it has touched.
@@ -14,22 +14,22 @@ import type { Entry, Outbox } from "../Outbox.ts"
 import { type Begun, isBegun } from "./lifecycle.ts"
 import { maxJobsPerCall } from "./limits.ts"
 import type { Demand } from "./procedures.ts"
-import { leaseOf, type Line } from "./Progress.ts"
+import { leaseOf, type Line, positionOf } from "./Progress.ts"
 
-const index = "jobTurns"
+const index = "jobRounds"
 
 const begunIn = (found: Option.Option<Entry>): Begun | undefined => {
   const entry = Option.getOrUndefined(found)
   return entry === undefined || isBegun(entry) ? entry : violated("an entry that is no job stands in a line of jobs")
 }
 
-/** The first job in a line, of an actor above a given one. */
+/** The first job in a line, of an actor after a given one. */
 export const firstIn = (outbox: Outbox, job: string, line: Line, after?: string): Begun | undefined =>
   begunIn(
     Table.first(Table.unlocked(outbox), {
       index,
       prefix: [job, line],
-      gt: after === undefined ? undefined : [job, line, after],
+      gt: after === undefined ? undefined : [job, line, positionOf(after)],
     }),
   )
 
@@ -38,7 +38,7 @@ function* round(outbox: Outbox, job: string, line: Line, after: string): Generat
   for (let next = firstIn(outbox, job, line, after); next; next = firstIn(outbox, job, line, next.actor)) yield next
   for (
     let next = firstIn(outbox, job, line);
-    next && next.actor <= after;
+    next && positionOf(next.actor) <= positionOf(after);
     next = firstIn(outbox, job, line, next.actor)
   ) {
     yield next
@@ -55,7 +55,7 @@ export const nextIn = (
 ): Begun | undefined => {
   let best: { readonly next: Begun; readonly running: number } | undefined
   for (const next of round(outbox, job, line, after).take(maxJobsPerCall).filter(isFree)) {
-    const running = Table.count(Table.unlocked(outbox), { index, prefix: [job, "running", next.actor] })
+    const running = Table.count(Table.unlocked(outbox), { index, prefix: [job, "running", positionOf(next.actor)] })
     if (running === 0) return next
     if (best === undefined || running < best.running) best = { next, running }
   }

@@ -62,3 +62,34 @@ inCluster("idle workers put nothing into the log", function* () {
   const before = yield* Effect.delay(decided, "2 seconds")
   expect(yield* Effect.delay(decided, "12 seconds")).toBe(before)
 }, { services: reporting(idle.job) })
+
+const steady = probe(() => Effect.sleep("1 second"), { concurrency: 4 })
+inCluster("ever new actors with ascending keys do not keep others waiting", function* () {
+  const enqueue = (name: string) => steady.enqueue([name], {}, { ...hall, name })
+  const orders = Arr.makeBy(100, (at) => Effect.delay(enqueue(`order ${1000 + at}`), at < 12 ? 0 : 250))
+  yield* Effect.forkChild(Effect.all(orders))
+  yield* Effect.delay(Effect.forEach(["ann", "zoe"], enqueue), "3 seconds")
+  yield* Effect.sleep("10 seconds")
+  expect([ends(steady.events, "ann"), ends(steady.events, "zoe")]).toEqual([1, 1])
+}, { services: reporting(steady.job) })
+
+const failing = probe((text, attempt) => text === "flaky" && attempt < 3 ? Effect.fail("down") : Effect.sleep(500), {
+  concurrency: 1,
+})
+inCluster("a retry does not wait behind the backlog of its own actor", function* () {
+  yield* Effect.andThen(failing.enqueue(["flaky"]), Effect.sleep(100))
+  yield* failing.enqueue(texts("other", 30))
+  yield* Effect.sleep("5 seconds")
+  expect(yield* textsOf("ann")).toContain("flaky: done")
+}, { services: reporting(failing.job) })
+
+const unprintable = {
+  get message(): string {
+    throw new Error("no message")
+  },
+}
+const odd = probe((_, attempt) => attempt === 1 ? Effect.fail(unprintable as never) : Effect.void)
+inCluster("an error that cannot be printed is retried like any other", function* () {
+  yield* Effect.andThen(odd.enqueue(["a"]), Effect.sleep("3 seconds"))
+  expect(yield* textsOf("ann")).toEqual(["a: done"])
+}, { services: reporting(odd.job) })
