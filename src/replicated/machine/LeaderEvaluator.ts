@@ -25,11 +25,11 @@ import type { ServiceInstance, ServiceResult } from "./ServiceInstance.ts"
 import type { ServiceRecord } from "./ServiceRecord.ts"
 import type { KeptAnswer } from "./Sessions.ts"
 import { withMoves } from "./stored/moves.ts"
-import { diff } from "./stored/Patch.ts"
+import { diff, lengthOf } from "./stored/Patch.ts"
 import { type Data, readerOf, StoredState, unused } from "./StoredState.ts"
 import type { SpeculativeRun } from "./transactions/SpeculativeRun.ts"
 import type { UncommittedWrites } from "./transactions/UncommittedWrites.ts"
-import type { ServiceWrite } from "./WriteSet.ts"
+import type { ClientWrite, ServiceWrite } from "./WriteSet.ts"
 
 /** What an evaluator needs to know from its node. */
 export interface Policy {
@@ -51,6 +51,9 @@ export class LeaderEvaluator extends Evaluator {
   spoiled: { readonly runs: ReadonlyArray<Run>; readonly defect: Overrun } | undefined
   readonly upkeep: Upkeep
   private runs: Array<Run> = []
+  /** What the latest run has changed, and the length of its answer. */
+  private changes: Array<readonly [now: Data, before: Data]> = []
+  answerLength = 0
   private readonly written = new Map<string, Written>()
   /** The new data of services that this node lacks. Only the commit of a transaction changes those. */
   private readonly foreign = new Map<string, Data>()
@@ -103,6 +106,13 @@ export class LeaderEvaluator extends Evaluator {
     return { writeSet: { head, ordinal, ...nothing }, answers: [], late: [], states: [] }
   }
 
+  /** About how much the changes of the latest run add to the write set. It takes as long as their part of that. */
+  weighChanges(): number {
+    const patchOf = ([now, before]: readonly [Data, Data]) =>
+      now.stored === undefined ? undefined : diff(now.stored, before.stored)
+    return this.changes.reduce((sum, change) => sum + lengthOf(patchOf(change)), 0)
+  }
+
   /** Call it after a time limit has stopped this evaluator. The cache would keep the rows that it has lent for good. */
   discard(): void {
     for (const service of this.services.values()) {
@@ -112,6 +122,8 @@ export class LeaderEvaluator extends Evaluator {
 
   protected begin(run: Run, frame: Frame<ServiceInstance>): Frame<ServiceInstance> {
     this.runs.push(run)
+    this.changes = []
+    this.answerLength = 0
     const overrun = this.policy.overrunOf(run)
     return overrun === undefined ? frame : { ...frame, overrun }
   }
@@ -131,8 +143,16 @@ export class LeaderEvaluator extends Evaluator {
   }
 
   protected override commit(results: ReadonlyArray<ServiceResult>): void {
+    for (const { service, state } of results) {
+      if (this.runs.length > 0 && state instanceof StoredState) this.changes.push([state, storedStateOf(service)])
+    }
     super.commit(results)
     if (results[0]?.service === this.partitions) this.followOwnership()
+  }
+
+  protected override write(write: ClientWrite): void {
+    if (write._tag === "Kept") this.answerLength += write.length
+    super.write(write)
   }
 
   protected override execute(entry: Call, seed: number, speculation?: SpeculativeRun): KeptAnswer | Answer {
@@ -187,6 +207,7 @@ export class LeaderEvaluator extends Evaluator {
     for (const [name, data] of this.foreign) writes.push(this.writeOf(name, data, this.writtenOf(name).due))
     this.foreign.clear()
     this.runs = []
+    this.changes = []
     return writes
   }
 

@@ -55,3 +55,18 @@ it("endless messages put other senders on probation only once they have come fro
   overruns.add(from("worse"), "c")
   expect(overruns.allowedMs(from("good"))).toBe(250)
 })
+
+it("ever new actors whose runs turn out heavy do not keep a known heavy run waiting", () => {
+  const turns = new Turns({ nowMs: () => 0, after: () => () => {} })
+  const backlog = new Backlog({ turns, isSlow: () => false, wake: () => {} })
+  const runOf = (actor: string) => ({ procedure: "Run", actor, limitMs: 5000 })
+  turns.ran(runOf("known"), 15)
+  for (let n = 0; n < 5; n++) backlog.push({ runnable: runOf("known") })
+  const served = Array.from({ length: 12 }, (_, n) => {
+    backlog.push({ runnable: runOf(`new ${n}`) })
+    const { runnable } = backlog.takeNext()!
+    turns.ran(runnable, 15)
+    return runnable.actor
+  })
+  expect(served.filter((actor) => actor === "known")).toHaveLength(5)
+})

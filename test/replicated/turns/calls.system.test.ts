@@ -1,9 +1,14 @@
 import { expect, it } from "@effect/vitest"
-import { Clock, Duration, Effect, Exit, Fiber, References, Schema, Stream } from "effect"
+import { Clock, Context, Duration, Effect, Exit, Fiber, References, Schema, Stream } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { vi } from "vitest"
-import { Actor, ReadOnly, ReplicatedClient, TimeLimit, Transaction } from "@synod/synod"
+import { Actor, ReadOnly, ReplicatedClient, Table, TimeLimit, Transaction } from "@synod/synod"
 import { busyFor, TestCluster } from "@synod/synod/testing"
+import { NodeId } from "../../../src/model/NodeId.ts"
+import { Link } from "../../../src/network/mod.ts"
+import { make } from "../../../src/replicated/client/ReplicatedClient.ts"
+import * as Site from "../../../src/testing/cluster/Site.ts"
+import { startFreeRun } from "../../../src/testing/simulation/Run.ts"
 
 const payload = { ms: Schema.Finite }
 
@@ -14,6 +19,8 @@ const Mill = Actor.make("Mill", {
     Rpc.make("Spread", { payload }),
     Rpc.make("Pour", { payload: { length: Schema.Int }, success: Schema.String }),
     Rpc.make("Show", { payload: { length: Schema.Int }, success: Schema.String }).annotate(ReadOnly, true),
+    Rpc.make("Store", { payload }),
+    Rpc.make("StoreAll", { payload }),
     Rpc.make("Burst", { payload: { length: Schema.Int } }),
     Rpc.make("Hurry", { payload }).annotate(TimeLimit, "100 millis"),
     Rpc.make("Weigh", { payload, success: Schema.Int }).annotate(ReadOnly, true),
@@ -26,11 +33,14 @@ const spend = (ms: number) => Effect.sync(() => busyFor(ms < 0 ? Infinity : ms))
 const server = Actor.implement(Mill, {
   state: Schema.Int,
   initial: 0,
+  tables: { sacks: Table.schema(Schema.Struct({ id: Schema.Int, flour: Schema.String }), { key: ({ id }) => id }) },
   handlers: {
     Grind: ({ ms }, mill) => Effect.andThen(spend(ms), mill.update((sacks) => sacks + 1)),
     Spread: (each) => Effect.forEach(Array(50).keys(), (n) => Mill.send(`${n}`).Grind(each), { discard: true }),
     Pour: ({ length }) => Effect.succeed("x".repeat(length)),
     Show: ({ length }) => Effect.succeed("~".repeat(length)),
+    Store: ({ ms }, mill) => Effect.andThen(spend(ms), mill.sacks.set({ id: 1, flour: mill.key.padEnd(1_100_000) })),
+    StoreAll: (each) => Effect.forEach(Array(20).keys(), (n) => Mill.send(`${n}`).Store(each), { discard: true }),
     Burst: ({ length }) => Effect.die(new Error("x".repeat(length))),
     Hurry: ({ ms }) => spend(ms),
     Weigh: ({ ms }, mill) => (weighings++, Effect.andThen(spend(ms), mill.state)),
@@ -41,6 +51,35 @@ const onCluster = <A, E, R>(test: Effect.Effect<A, E, R>) =>
   test.pipe(
     Effect.provide(TestCluster.layer({ services: [server], timeLimits: true })),
     Effect.provideService(References.MinimumLogLevel, "None"),
+  )
+
+/** Each part of a long write set takes a round trip of 20 ms. */
+const overSlowLinks = <A, E>(test: Effect.Effect<A, E, ReplicatedClient>) =>
+  Effect.gen(function* () {
+    const nodes = ["a", "b", "c"].map((name) => NodeId.make(name))
+    const site = yield* Site.make({
+      nodes,
+      links: { ...Link.perfect, delay: Link.constant(10) },
+      programOf: (node) => ({
+        node,
+        services: [server],
+        settings: { members: Site.membersOf(nodes) },
+        timeLimits: true,
+        references: Context.empty(),
+      }),
+      onFailure: (_, { error }) => Effect.die(error),
+    })
+    yield* Effect.forEach(nodes, site.started)
+    yield* site.until(() => nodes, Site.isFounded)
+    return yield* Effect.provideServiceEffect(
+      test,
+      ReplicatedClient,
+      make(nodes.map(Site.clientPortOf).map(site.reach)),
+    )
+  }).pipe(
+    Effect.scoped,
+    Effect.provideService(References.MinimumLogLevel, "None"),
+    (all) => Effect.provideContext(all, startFreeRun(1)),
   )
 
 /** How long each of a healthy actor's calls and reads takes while the neighbours go on. */
@@ -220,3 +259,12 @@ it.effect("the time for the JSON of a live answer counts towards its run", () =>
     const all = Effect.provide(Effect.all(readers, { concurrency: 40 }), context)
     expect(Math.max(...yield* waitsBeside(all, 15))).toBeLessThan(120)
   }).pipe(onCluster))
+
+it.effect.each([1, 30])(
+  "beside handlers of %i ms that write a megabyte each, others wait for one write",
+  (ms) =>
+    Effect.gen(function* () {
+      const waits = yield* waitsBeside((yield* Mill.client)("bad").StoreAll({ ms }), 15)
+      expect(Math.max(...waits)).toBeLessThan(250)
+    }).pipe(overSlowLinks),
+)

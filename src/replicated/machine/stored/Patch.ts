@@ -7,6 +7,7 @@
 import { Schema } from "effect"
 import { invariant, violated } from "../../../internal/invariant.ts"
 import { knobs } from "../../../internal/knobs.ts"
+import * as JsonLength from "../../../model/JsonLength.ts"
 import { InHeap } from "../../../model/table/Contents.ts"
 import { isSame, type Key } from "../../../model/table/Key.ts"
 import {
@@ -54,6 +55,10 @@ export const Patch: Schema.Codec<Patch> = Schema.Any
 export const isBracketed = (patch: Field): patch is Extract<Field, ReadonlyArray<unknown>> => Array.isArray(patch)
 
 const isEmpty = (patch: Field): patch is readonly [] => isBracketed(patch) && patch.length === 0
+
+/** About the length of its JSON. */
+export const lengthOf = (patch: Patch | undefined): number =>
+  patch === undefined ? 0 : JsonLength.of(patch as Schema.Json)
 
 const noFields: StoredFields = {}
 

@@ -101,6 +101,7 @@ export class Backlog<A extends Item> {
 
   /** Takes the next quick item. */
   takeNext(): A | undefined {
+    this.queue.correctCharges()
     const lane = this.nextLane()
     return lane && this.queue.shift(lane)
   }
@@ -108,6 +109,7 @@ export class Backlog<A extends Item> {
   /** Takes quick items that are expected to fill a slice, for as long as `fits` accepts them. It gets their position too. */
   takeSlice(fits: (item: A, at: number) => boolean): Array<A> {
     const { arrived, queue, with: { isBlocked, isSlow, turns: { costs } } } = this
+    queue.correctCharges()
     // Their slice ends by time anyway, and the rest then comes back.
     if (queue.size === 0 && arrived.every((item, at) => !isBlocked?.(item) && !isSlow(item) && fits(item, at))) {
       this.arrived = []

@@ -10,6 +10,7 @@
 import { violated } from "../../../internal/invariant.ts"
 import * as Tree from "../../../model/table/tree.ts"
 import { Recent } from "../Recent.ts"
+import { slowMs } from "./Costs.ts"
 
 /** What a queue needs to know of its items. */
 export interface Weights<A> {
@@ -51,6 +52,9 @@ const maxDebtors = 1024
 /** The most places that one look corrects. */
 const maxCorrections = 256
 
+/** A slice ends by then. The other items that it has taken have not run, and a slow one waits elsewhere from now on. */
+const maxCorrectedMs = slowMs
+
 const byEnd = <A>(a: Place<A>, b: Place<A>): number => a.endMs - b.endMs || a.arrival - b.arrival
 
 function* nodesOf<A>({ first }: Lane<A>): Generator<Node<A>> {
@@ -85,6 +89,8 @@ export class FairQueue<A> {
   /** What the latest procedure to run had used before. One that has been idle starts from there, and saves nothing up. */
   private usedMs = 0
   private arrivals = 0
+  /** The items that have gone before those of other procedures, and what they were charged. */
+  private readonly charged: Array<{ readonly item: A; readonly place: Place<A> }> = []
   private readonly weights: Weights<A>
 
   constructor(weights: Weights<A>) {
@@ -144,6 +150,9 @@ export class FairQueue<A> {
   shift(lane: Lane<A>): A {
     const { first: { item, next }, place } = lane
     if (place !== undefined) this.charge(place)
+    if (place !== undefined && this.waiting.size > 1 && this.charged.length < maxCorrections) {
+      this.charged.push({ item, place })
+    }
     this.suspend(lane)
     lane.size--
     this.size--
@@ -153,6 +162,16 @@ export class FairQueue<A> {
       this.resume(lane)
     }
     return item
+  }
+
+  /** Charges the items that were taken again, if they have cost more than expected. Nothing is known of a new actor. */
+  correctCharges(): void {
+    for (let leftMs = maxCorrectedMs, one; (one = this.charged.pop()) !== undefined;) {
+      const { costMs, procedure } = one.place
+      const ms = Math.max(0, Math.min(this.weights.costOf(one.item) - costMs, leftMs))
+      procedure.usedMs += ms
+      leftMs -= ms
+    }
   }
 
   /** Passes over a lane until it is resumed. */

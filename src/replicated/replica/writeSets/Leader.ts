@@ -49,6 +49,9 @@ const pauseMs = 100
  */
 const copiesAtMs = { whole: [0, 25, 50, 75, 125, 250, 500, 1000, 1500], part: [0, 750, 1500] }
 
+/** For so long after a write set in several parts, all runs are weighed. */
+const weighingMs = 10_000
+
 /** An evaluator, and the due rows that wait for it. */
 interface Working {
   readonly evaluator: LeaderEvaluator
@@ -70,6 +73,7 @@ export class Leader {
   /** Whether the latest batch has run no due row. If any are due, they wait for a turn. */
   private hasRunNoRows = false
   private isThrottled = false
+  private weighsAllUntilMs = -Infinity
   private partLength = knobs.writeSetPartLength
   private readonly with: Dependencies
 
@@ -127,7 +131,7 @@ export class Leader {
     const evaluation = this.evaluate(working, slice, hasUpkeep)
     if (evaluation === undefined) return
     const requests = slice.draft.requests.slice(0, evaluation.answers.length)
-    this.submit({ evaluation, requests, hasUpkeep, isFullOfRows: slice.isFullOfRows })
+    this.submit({ evaluation, requests, hasUpkeep, isFullOfRows: slice.isFullOfRows }, plan._tag !== "Quick")
   }
 
   /** A slow call or row that has the turn runs by itself. */
@@ -164,7 +168,8 @@ export class Leader {
     if (!hasOtherWork && !takesCalls) return undefined
     const draft = queue.take(withWriteSets, evaluator, takesCalls ? undefined : 0)
     if (hasOtherWork || draft.requests.length > 0) {
-      return new Slice({ turns, agendas, prefetcher: machine.tables?.prefetcher }, plan, draft)
+      const weighsAll = turns.nowMs() < this.weighsAllUntilMs
+      return new Slice({ turns, agendas, evaluator, weighsAll, prefetcher: machine.tables?.prefetcher }, plan, draft)
     }
     // All calls that it has looked at are slow.
     if (!queue.isEmpty) this.pause(restMs)
@@ -194,7 +199,7 @@ export class Leader {
   }
 
   /** Decided is not enough: the chain may still skip the write set. So only failures matter here, and the answers wait for `installed`. */
-  private submit(proposal: Omit<Proposal, "id" | "isAlone" | "sinceMs">): void {
+  private submit(proposal: Omit<Proposal, "id" | "isAlone" | "sinceMs">, hadTurn = false): void {
     const { held, holdsLog, with: { fork, machine, submit, turns } } = this
     const { evaluation, evaluation: { writeSet, writeSet: { holdMs } }, hasUpkeep, isFullOfRows, requests } = proposal
     // A handler may have caught the error of a row that could not be read.
@@ -202,12 +207,14 @@ export class Leader {
     this.limits.hold = holdMs === undefined ? undefined : { limitMs: holdMs - marginMs, isGranted: false }
     const id = idOf(writeSet.head)
     const commands = toCommands(writeSet, held.lastId, this.partLength)
+    if (commands.length > 1) this.weighsAllUntilMs = turns.nowMs() + weighingMs
     const only = commands.length === 1 && !holdsLog ? commands[0] : undefined
     const isAlone = only === undefined || holdMs !== undefined
     held.add({ id, evaluation, requests, isAlone, hasUpkeep, isFullOfRows, sinceMs: turns.nowMs() })
     const onFailure = (cause: Cause.Cause<ProposeError>) => this.failed(id, cause, only === undefined)
-    if (only !== undefined) submit(only, onFailure)
-    else fork(Effect.matchCause(this.proposeUntilDecided(id, commands), { onSuccess: () => {}, onFailure }))
+    if (only !== undefined) return submit(only, onFailure)
+    const sent = Effect.matchCause(this.proposeUntilDecided(id, commands), { onSuccess: () => {}, onFailure })
+    fork(hadTurn && commands.length > 1 ? Effect.ensuring(sent, Effect.sync(turns.prolongTurn())) : sent)
   }
 
   // Out of the log.

@@ -9,6 +9,7 @@ import { violated } from "../../../internal/invariant.ts"
 import { defaultTimeLimitMs } from "../../machine/annotations.ts"
 import type { DueRow } from "../../machine/DueRows.ts"
 import type { Pace, Run } from "../../machine/Evaluator.ts"
+import type { LeaderEvaluator } from "../../machine/LeaderEvaluator.ts"
 import type { Prefetcher } from "../../machine/rows/StoredTables.ts"
 import { ofCall, type Runnable } from "../../machine/Runnable.ts"
 import type { ServiceInstance } from "../../machine/ServiceInstance.ts"
@@ -38,9 +39,15 @@ export interface Timed {
 
 interface Dependencies {
   readonly turns: Turns
+  readonly evaluator: Pick<LeaderEvaluator, "answerLength" | "weighChanges">
+  /** Whether a recent write set was long. Otherwise light runs are not worth weighing. */
+  readonly weighsAll: boolean
   readonly agendas: Agendas
   readonly prefetcher: Prefetcher | undefined
 }
+
+/** A run that adds so much to the log counts as slow, however quick its handler is. */
+const slowLength = 2 ** 19
 
 export class Slice implements Pace {
   readonly plan: Plan
@@ -140,6 +147,7 @@ export class Slice implements Pace {
   finish(): void {
     // The write set of many runs must not count against the last one.
     if (this.runs.length > 1) this.lap(this.current)
+    else if (this.running !== undefined) this.running.ms = this.logMsOf(this.running, this.elapsedMs)
   }
 
   /** Call it once the batch is evaluated. Tells the scheduler what it has used. */
@@ -176,11 +184,21 @@ export class Slice implements Pace {
     return this.usedMs.due >= batchSliceMs / 2
   }
 
+  /** The least that a run counts for, given what it adds to the log. Every node must send, store and read that. */
+  private logMsOf({ runnable: { limitMs } }: Timed, spentMs: number): number {
+    const { evaluator, weighsAll } = this.with
+    if (limitMs === Infinity) return 0
+    const isWeighed = spentMs < slowMs && (weighsAll || spentMs >= lightMs)
+    const ms = slowMs * (evaluator.answerLength + (isWeighed ? evaluator.weighChanges() : 0)) / slowLength
+    return ms < lightMs ? 0 : Math.min(ms, slowMs, limitMs)
+  }
+
   /** Ends the run that is under way. The time from now on belongs to this class. */
   private lap(next: Slice["current"]): void {
     const { running } = this
     const nowMs = this.with.turns.nowMs()
-    const ms = nowMs - this.lapMs
+    const spentMs = nowMs - this.lapMs
+    const ms = running === undefined ? spentMs : Math.max(spentMs, running.ms, this.logMsOf(running, spentMs))
     if (running !== undefined) running.ms = ms
     if (running !== undefined && ms >= slowMs) this.hadSlowRun = true
     else this.usedMs[this.current] += ms
