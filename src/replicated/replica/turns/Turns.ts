@@ -124,8 +124,8 @@ export class Turns {
   private usualLogMs = Infinity
   /** Until when a ticket has the turn. */
   private turnEndsMs = -Infinity
-  /** How many results of slow runs are on their way into the log, in parts. */
-  private sending = 0
+  /** Since when the result of a slow run is on its way into the log, in parts. */
+  private sendingSinceMs: number | undefined
   private cancelOffer: (() => void) | undefined
   private readonly with: Dependencies
 
@@ -221,16 +221,19 @@ export class Turns {
     if (this.tickets.isReady) this.offerAfter(0)
   }
 
-  /** No call passes a result in several parts, so its turn lasts until that is in the log. Call the returned function then. */
-  prolongTurn(): () => void {
-    const beganMs = this.nowMs()
-    this.sending++
-    return () => {
-      const [{ ms, totalMs }, endMs] = [this.slow, this.nowMs()]
-      this.sending--
-      this.slow = { endMs, ms: Math.max(ms, Math.min(ms + endMs - beganMs, briefMs)), totalMs }
-      if (this.tickets.isReady) this.offerAfter(0)
-    }
+  /** No call passes a result in several parts, so its slow run lasts until `endSending`. */
+  beginSending(): void {
+    this.sendingSinceMs = this.nowMs()
+  }
+
+  /** That result is installed, or lost. */
+  endSending(): void {
+    const { sendingSinceMs, slow: { ms, totalMs } } = this
+    if (sendingSinceMs === undefined) return
+    const endMs = this.nowMs()
+    this.sendingSinceMs = undefined
+    this.slow = { endMs, ms: Math.max(ms, Math.min(ms + endMs - sendingSinceMs, briefMs)), totalMs }
+    if (this.tickets.isReady) this.offerAfter(0)
   }
 
   stop(): void {
@@ -280,7 +283,7 @@ export class Turns {
   private offer(): void {
     const { tickets } = this
     this.cancelOffer = undefined
-    if (this.sending > 0) return
+    if (this.sendingSinceMs !== undefined) return
     for (let returned = 0, lane; returned < maxReturned && (lane = tickets.peek()); returned++) {
       const waitMs = this.beginMs(lane.first.item.runnable) - this.nowMs()
       if (waitMs >= epsilonMs) return this.offerAfter(waitMs)

@@ -131,7 +131,7 @@ export class Leader {
     const evaluation = this.evaluate(working, slice, hasUpkeep)
     if (evaluation === undefined) return
     const requests = slice.draft.requests.slice(0, evaluation.answers.length)
-    this.submit({ evaluation, requests, hasUpkeep, isFullOfRows: slice.isFullOfRows }, plan._tag !== "Quick")
+    this.submit({ evaluation, requests, hasUpkeep, isFullOfRows: slice.isFullOfRows }, slice.hadSlowRun)
   }
 
   /** A slow call or row that has the turn runs by itself. */
@@ -199,7 +199,7 @@ export class Leader {
   }
 
   /** Decided is not enough: the chain may still skip the write set. So only failures matter here, and the answers wait for `installed`. */
-  private submit(proposal: Omit<Proposal, "id" | "isAlone" | "sinceMs">, hadTurn = false): void {
+  private submit(proposal: Omit<Proposal, "id" | "isAlone" | "sinceMs">, isSlow = false): void {
     const { held, holdsLog, with: { fork, machine, submit, turns } } = this
     const { evaluation, evaluation: { writeSet, writeSet: { holdMs } }, hasUpkeep, isFullOfRows, requests } = proposal
     // A handler may have caught the error of a row that could not be read.
@@ -213,8 +213,8 @@ export class Leader {
     held.add({ id, evaluation, requests, isAlone, hasUpkeep, isFullOfRows, sinceMs: turns.nowMs() })
     const onFailure = (cause: Cause.Cause<ProposeError>) => this.failed(id, cause, only === undefined)
     if (only !== undefined) return submit(only, onFailure)
-    const sent = Effect.matchCause(this.proposeUntilDecided(id, commands), { onSuccess: () => {}, onFailure })
-    fork(hadTurn && commands.length > 1 ? Effect.ensuring(sent, Effect.sync(turns.prolongTurn())) : sent)
+    if (isSlow && commands.length > 1) turns.beginSending()
+    fork(Effect.matchCause(this.proposeUntilDecided(id, commands), { onSuccess: () => {}, onFailure }))
   }
 
   // Out of the log.
@@ -235,6 +235,7 @@ export class Leader {
     if (held.oldest?.hasUpkeep === true) turns.rest("upkeep")
     if (held.oldest !== undefined) turns.installed(turns.nowMs() - held.oldest.sinceMs, held.oldest.isFullOfRows)
     held.release()
+    if (held.size === 0) turns.endSending()
     if (holdMs === undefined) return
     limits.hold = { limitMs: holdMs - marginMs, isGranted: true }
     // The answers that have just been released must leave first.
@@ -353,6 +354,7 @@ export class Leader {
     if (!this.held.has(id)) return
     this.startOver()
     this.held.dropFrom(id, outcome)
+    this.with.turns.endSending()
   }
 
   private dropAll(outcome: Unanswered | undefined): void {

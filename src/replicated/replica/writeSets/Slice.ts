@@ -60,7 +60,7 @@ export class Slice implements Pace {
   /** The class whose time is running, and its run if that has begun. */
   private current: keyof Slice["usedMs"] = "calls"
   private running: Timed | undefined
-  private hadSlowRun = false
+  hadSlowRun = false
   private resumed = 0
   private readonly beganMs: number
   private lapMs: number
