@@ -1,6 +1,6 @@
 import { expect, it } from "vitest"
 import { Backlog } from "../../../src/replicated/replica/turns/Backlog.ts"
-import { restMs, Turns } from "../../../src/replicated/replica/turns/Turns.ts"
+import { Turns } from "../../../src/replicated/replica/turns/Turns.ts"
 
 /** The rest of due rows after a slice that took `ms` in a log that usually takes `usualMs`. */
 const restAfter = (usualMs: number, ms: number, hasClients: boolean) => {
@@ -14,8 +14,8 @@ const restAfter = (usualMs: number, ms: number, hasClients: boolean) => {
 
 it("due rows rest for as long as they have delayed the log, but not for a slow network, or without clients", () => {
   expect(restAfter(5, 105, true)).toEqual([100])
-  expect(restAfter(100, 105, true)).toEqual([restMs])
-  expect(restAfter(5, 105, false)).toEqual([restMs])
+  expect(restAfter(100, 105, true)).toEqual([])
+  expect(restAfter(5, 105, false)).toEqual([])
 })
 
 it.for([[0.1, 0], [10, 65]] as const)(

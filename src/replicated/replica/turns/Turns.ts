@@ -179,8 +179,9 @@ export class Turns {
     if (!isFullOfRows) return
     const delayMs = ms - this.usualLogMs
     const hasClients = this.nowMs() - ms - Math.max(calls.activeMs, reads.activeMs) < briefMs
-    // A single node decides without a look at its sockets, so there is always a rest.
-    this.wait(due, hasClients && delayMs >= slowMs ? Math.min(delayMs, briefMs) : restMs)
+    if (hasClients && delayMs >= slowMs) this.wait(due, Math.min(delayMs, briefMs))
+    // A single node decides without a look at its sockets, and so within the rest after the slice.
+    else if (due.cancelWait !== undefined) this.rest("due")
   }
 
   // Slow runs.

@@ -72,6 +72,7 @@ export class Leader {
   private endPause: (() => void) | undefined
   /** Whether the latest batch has run no due row. If any are due, they wait for a turn. */
   private hasRunNoRows = false
+  private cancelTick: (() => void) | undefined
   private isThrottled = false
   private weighsAllUntilMs = -Infinity
   private partLength = knobs.writeSetPartLength
@@ -116,7 +117,10 @@ export class Leader {
   /** Asks for a batch because something is due. Rows that wait for their turn stay due, and must not fill the log with ticks. */
   tick(): void {
     const { machine, queue, timers } = this.with
-    if (this.hasRunNoRows && machine.isOverdue) timers.after(sliceMs, () => queue.tick())
+    this.cancelTick?.()
+    // The next slice of a backlog comes by itself, unless the evaluator is dropped meanwhile.
+    if (this.working?.agendas.areBehind === true) this.cancelTick = timers.after(sliceMs, () => this.tick())
+    else if (this.hasRunNoRows && machine.isOverdue) timers.after(sliceMs, () => queue.tick())
     else queue.tick()
   }
 

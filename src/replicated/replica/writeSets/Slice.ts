@@ -159,6 +159,7 @@ export class Slice implements Pace {
     }
     if (this.draft.requests.length > 0) turns.used("calls", calls)
     if (this.rows.size > 0 || due >= batchSliceMs / 2) turns.used("due", due)
+    if (this.isFullOfRows) turns.rest("due")
     agendas.settle(this.cut)
   }
 
