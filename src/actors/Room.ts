@@ -101,6 +101,10 @@ export const chargeResult = (outbox: Outbox.Outbox, result: Outbox.Draft): Outbo
     ? result
     : { ...result, origin: Outbox.originOf(result.service, result), tier: ofResults }
 
+/** Counting a lane takes two searches, which a small outbox does not need. */
+const isLaneFull = (outbox: Outbox.Outbox, draft: Outbox.Draft): boolean =>
+  Table.size(outbox) >= limits.maxLaneLength && Outbox.isLaneFull(outbox, draft)
+
 const isNameFull = (outbox: Outbox.Outbox, { actor, name, procedure }: Outbox.Draft): boolean =>
   name !== undefined && Outbox.isBuilt(outbox, "jobNames") &&
   Table.count(Table.unlocked(outbox), { index: "jobNames", equals: [actor, procedure, name] }) >= limits.maxJobsPerName
@@ -137,7 +141,7 @@ export class Room {
   /** The entry as it is to be stored, or why this run cannot send it. */
   admit(draft: Outbox.Draft, place: Place): Result.Result<Outbox.Draft, string> {
     const { handled } = this
-    if (this.mindsLanes && Outbox.isLaneFull(Table.unlocked(place.outbox), draft)) {
+    if (this.mindsLanes && isLaneFull(Table.unlocked(place.outbox), draft)) {
       return Result.fail(
         `${limits.maxLaneLength} of its ${draft.kind}s wait already for ${draft.lane}, counting those of this run`,
       )

@@ -129,9 +129,16 @@ class OfProcedure {
 
 export class Costs {
   private readonly procedures = new Map<string, OfProcedure>()
+  /** The scheduler asks several times in a row about each run. */
+  private latest: { readonly run: Named; readonly ms: number } | undefined
 
   /** The time that a run is expected to take; 0 if nothing is known. */
   of(run: Named): number {
+    if (this.latest?.run !== run) this.latest = { run, ms: this.predict(run) }
+    return this.latest.ms
+  }
+
+  private predict(run: Named): number {
     const known = this.procedures.get(run.procedure)
     if (known === undefined) return 0
     const ms = known.ofActor(run.actor)
@@ -156,11 +163,13 @@ export class Costs {
 
   /** Forgets all runs. Each long one then begins with a brief try again. */
   clear(): void {
+    this.latest = undefined
     this.procedures.clear()
   }
 
   /** Notes a run that has ended after this time, or was stopped then. */
   note(run: Named, ms: number, hasEnded: boolean): void {
+    this.latest = undefined
     let known = this.procedures.get(run.procedure)
     if (known === undefined) this.procedures.set(run.procedure, known = new OfProcedure())
     const lastMs = known.ofActor(run.actor)
