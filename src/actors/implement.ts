@@ -113,7 +113,9 @@ const checkHandlers = (
   if (missing !== undefined) throw new TypeError(`the actor "${name}" has no handler for "${missing}"; give it one`)
   const stray = Object.keys(onResult).find((job) => !jobs.some(({ name }) => name === job))
   if (stray === undefined) return
-  throw new TypeError(`the actor "${name}" takes the results of "${stray}"; add that job to its option "uses"`)
+  throw new TypeError(
+    `the actor "${name}" takes the results of "${stray}"; check its spelling, or add that job to its option "uses"`,
+  )
 }
 
 /** Throws if the definition is invalid. */

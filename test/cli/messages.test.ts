@@ -3,7 +3,7 @@ import * as NodeFileSystem from "@effect/platform-node-shared/NodeFileSystem"
 import { expect, it } from "@effect/vitest"
 import { Effect, FileSystem, Layer, References, Schema, Stdio } from "effect"
 import { TestConsole } from "effect/testing"
-import { Actor, WebSocketClient } from "@synod/synod"
+import { Actor, Job, WebSocketClient } from "@synod/synod"
 import { TestCluster } from "@synod/synod/testing"
 import { Json } from "../../src/cli/output.ts"
 import * as Messages from "../../src/cli/work/messages.ts"
@@ -126,3 +126,11 @@ inCluster("a type that cannot be served is named, and hides no message of the ot
   expect(yield* said(Messages.discard(undefined, id))).toEqual([problem])
   expect(yield* said(Messages.list(undefined, false, 9))).toEqual([problem])
 }, { services: broken().services })
+
+const Half = Job.make("Half", { payload: Schema.Null, success: Schema.Int, run: () => Effect.succeed(0.5) })
+
+inCluster("a retry of a result that the nodes cannot read says that it stays aside", function* () {
+  yield* Effect.andThen(run(() => Half.enqueue(null)), Effect.sleep("2 seconds"))
+  const [{ id }] = yield* listed()
+  expect(yield* said(Messages.retry(undefined, id))).toEqual([expect.stringContaining("it stays aside")])
+}, { services: [room([Half], { onResult: { Half: () => Effect.void } }), inbox()] })

@@ -62,9 +62,15 @@ const limitBlocking = ({ timeout }: Work): Effect.Effect<void, never, Scope.Scop
     return limitStalls(command === "work" ? leaseMs : Math.max(leaseMs, Duration.toMillis(timeout)), blocked)
   })
 
+/** A message with those of its causes. A failed `fetch` has its reason only there. */
+const withCauses = (error: unknown, depth = 3): string =>
+  error instanceof Error && error.cause !== undefined && depth > 0
+    ? `${error.message}: ${withCauses(error.cause, depth - 1)}`
+    : messageOf(error)
+
 /** The error of `Effect.tryPromise` says nothing without its cause. */
 const textOf = ({ cause, message, name }: Error): string =>
-  name === "UnknownError" && cause !== undefined ? `${message}: ${messageOf(cause)}` : message || name
+  name === "UnknownError" && cause !== undefined ? `${message}: ${withCauses(cause)}` : message || name
 
 const unprintable = "its error cannot be printed; look for a getter or a toJSON that throws"
 

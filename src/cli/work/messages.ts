@@ -171,10 +171,23 @@ export const show = Effect.fnUntraced(function* (type: string | undefined, id: s
   yield* print(shown, fieldsOf({ ...shown, ...texts, state: stateInWords(found.entry), attempts: `${attempts}` }))
 })
 
+const staysAside =
+  'the nodes cannot read this message, so it stays aside; "synod messages show" says why. Deploy a version that can, or pass it on yourself and discard it'
+
+/** An entry that is tried again and fails begins a new count of attempts. */
+const isStillAside = (keeper: Keeper, id: string): Effect.Effect<boolean, Error, ReplicatedClient> =>
+  Effect.map(
+    Stream.runHead(
+      Stream.filter(entriesOf([keeper], true), (one) => idOf(one) === id && one.entry.fault?.attempts !== 1),
+    ),
+    Option.isSome,
+  )
+
 /** Tries an entry again at once. */
 export const retry = Effect.fnUntraced(function* (only: string | undefined, id: string) {
   const { entry, ...keeper } = yield* find(only, id)
   if (yield* (yield* clientOf(keeper))._retry({ entry: keyOf(entry) })) {
+    if (entry.kind === "failed" && (yield* isStillAside(keeper, id))) return yield* failure(staysAside)
     return yield* print({ retried: 1 }, `the ${kindOf(entry)} is tried again`)
   }
   if (entry.fault !== undefined) return yield* gone(id)

@@ -167,3 +167,13 @@ inCluster("a job whose orderBy would not fit into a report fails before it runs"
   yield* Effect.andThen(unreportable.enqueue("x".repeat(2 ** 20), "a"), Effect.sleep("2 seconds"))
   expect([unreportable.attempts, yield* textsOf("ann")]).toEqual([[], [expect.stringContaining("its orderBy")]])
 }, reporting(unreportable.job))
+
+const Fetch = Job.make("Fetch", {
+  payload: Schema.Null,
+  retry: Schedule.recurs(0),
+  run: () => Effect.tryPromise(() => Promise.reject(new Error("fetch failed", { cause: new Error("refused") }))),
+})
+inCluster("the error of a promise comes with its cause", function* () {
+  yield* Effect.andThen(run(() => Fetch.enqueue(null)), Effect.sleep("2 seconds"))
+  expect(yield* textsOf("ann")).toEqual([expect.stringContaining("fetch failed: refused")])
+}, reporting(Fetch))

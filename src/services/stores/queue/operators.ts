@@ -21,7 +21,8 @@ export class JobNotFound extends Schema.TaggedError<JobNotFound>()("JobNotFound"
   id: Schema.String,
 }) {
   override get message(): string {
-    return `queue "${this.queue}" has no job "${this.id}"; it may have been completed or purged`
+    return `queue "${this.queue}" has no job "${this.id}"; it may have been completed or purged. ` +
+      '"synod queues list" shows names and ids; the queues of actors begin with "job/"'
   }
 }
 
