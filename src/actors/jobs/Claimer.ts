@@ -11,7 +11,8 @@ import { Array as Arr, Clock, Effect, Fiber, Order, Random } from "effect"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import type { Feed, Feeds } from "./Feed.ts"
 import { Lease } from "./Lease.ts"
-import type { Claim, Claimed, Demand } from "./procedures.ts"
+import { maxJobsPerCall } from "./limits.ts"
+import type { Claim, Claimed, Demand, Held } from "./procedures.ts"
 import type { Runner } from "./Runner.ts"
 
 /** How long a feed rests after a claim in vain. It doubles each time, until the feed has news. */
@@ -23,6 +24,9 @@ const maxCourtesyMs = 20
 
 /** A pause that has not ended so long after its date needs a claim to end it. */
 const overdueMs = 1000
+
+/** A report that takes this long is likely to wait for a transaction. */
+const slowReportMs = 500
 
 /** The end of an attempt, and whether it has made the next job of its lane ready. */
 interface End {
@@ -46,6 +50,8 @@ interface Line {
   restMs: number
   /** The attempts that have ended since the latest claim was sent. Its answer does not know of them. */
   ends: Array<End>
+  /** The attempts whose reports are under way, and from when each of those counts as slow. */
+  readonly reporting: Map<Held, number>
 }
 
 /** What to do when jobs wait. */
@@ -83,7 +89,14 @@ export class Claimer {
   )
 
   private constructor(runner: Runner, feeds: Feeds, node: string | null, clock: Clock.Clock) {
-    this.lines = feeds.all.map((feed) => ({ feed, after: "", check: undefined, restMs: minRestMs, ends: [] }))
+    this.lines = feeds.all.map((feed) => ({
+      feed,
+      after: "",
+      check: undefined,
+      restMs: minRestMs,
+      ends: [],
+      reporting: new Map(),
+    }))
     this.feeds = feeds
     this.runner = runner
     this.node = node
@@ -113,7 +126,19 @@ export class Claimer {
   }
 
   private get room(): number {
-    return this.runner.work.concurrency - sum(this.lines.map(({ feed }) => feed.demand.running))
+    return this.runner.work.concurrency - this.takenIn(this.lines)
+  }
+
+  private takenIn(lines: ReadonlyArray<Line>): number {
+    return sum(lines.map((line) => Math.max(0, line.feed.demand.running - this.endedIn(line).length)))
+  }
+
+  /** The attempts that hold their leases only for a slow report. */
+  private endedIn({ reporting }: Line): ReadonlyArray<Held> {
+    const nowMs = monotonicMs(this.clock)
+    return Arr.takeWhile(reporting.entries().take(maxJobsPerCall), ([, slowFromMs]) => slowFromMs <= nowMs).map((
+      [held],
+    ) => held)
   }
 
   /** The lines that are worth a claim, those with fewer running attempts first. */
@@ -137,7 +162,8 @@ export class Claimer {
     const waitsMs = this.lines.map((line) =>
       line.check === undefined ? this.untilOverdueMs(line) : line.check.atMs - monotonicMs(this.clock)
     )
-    const waitMs = Math.min(...waitsMs)
+    const isReporting = this.lines.some(({ reporting }) => reporting.size > 0)
+    const waitMs = Math.min(...waitsMs, isReporting ? slowReportMs : Infinity)
     const { news } = this.feeds
     return waitMs === Infinity ? news.await : Effect.timeoutOption(news.await, Math.max(1, Math.ceil(waitMs)))
   }
@@ -185,15 +211,16 @@ export class Claimer {
     return Effect.uninterruptible(Effect.gen({ self: this }, function* () {
       const { clock, node, runner: { work: { concurrency, name: job } } } = this
       const { feed } = line
-      const others = this.lines.filter((other) => other !== line).map((other) => other.feed)
-      const left = Math.max(0, concurrency - sum(others.map(({ demand }) => demand.running)))
+      const others = this.lines.filter((other) => other !== line)
+      const left = Math.max(0, concurrency - this.takenIn(others))
+      const ended = this.endedIn(line)
       const sentMs = monotonicMs(clock)
       line.ends = []
-      const answer = yield* feed.local._claim({ job, count, concurrency: left, wants, after: line.after, node })
+      const answer = yield* feed.local._claim({ job, count, concurrency: left, wants, after: line.after, ended, node })
       const leaseOf = ({ held }: Claimed) => new Lease(held, feed.owner, clock, sentMs)
       const excess = answer.jobs.length === 0
         ? 0
-        : answer.demand.running + (yield* this.runningIn(others)) - concurrency
+        : answer.demand.running - ended.length + (yield* this.runningIn(others)) - concurrency
       const [kept, returned] = Arr.splitAt(answer.jobs, Math.max(0, answer.jobs.length - Math.max(0, excess)))
       line.after = answer.after
       feed.demand = line.ends.reduce(afterEnd, answer.demand)
@@ -205,16 +232,20 @@ export class Claimer {
   }
 
   /** The leases that these feeds have now. A type that the cluster does not serve has none that are renewed. */
-  private runningIn(feeds: ReadonlyArray<Feed>): Effect.Effect<number> {
-    const runningOf = ({ local }: Feed) =>
-      local._demand({ job: this.runner.work.name }).pipe(
-        Effect.map(({ running }) => running),
+  private runningIn(lines: ReadonlyArray<Line>): Effect.Effect<number> {
+    const runningOf = (line: Line) =>
+      line.feed.local._demand({ job: this.runner.work.name }).pipe(
+        // A slow report may have taken effect already, and then its lease is not among these.
+        Effect.zipWith(
+          Effect.filter(this.endedIn(line), (held) => line.feed.owner.client._holds(held)),
+          ({ running }, ended) => running - ended.length,
+        ),
         Effect.catch((error) =>
           Effect.succeed(error._tag === "Rejected" || (error._tag === "Unavailable" && error.isRefused) ? 0 : Infinity)
         ),
         Effect.catchDefect(() => Effect.succeed(0)),
       )
-    return Effect.map(Effect.forEach(feeds, runningOf, { concurrency: "unbounded" }), sum)
+    return Effect.map(Effect.forEach(lines, runningOf, { concurrency: "unbounded" }), sum)
   }
 
   /** Two workers may both give back, so each waits for a random time afterwards. */
@@ -229,13 +260,15 @@ export class Claimer {
   private start(line: Line, job: Claimed, lease: Lease, isTrial: boolean) {
     const beganMs = monotonicMs(this.clock)
     this.held++
-    return this.runner.start(job, lease, isTrial, (isLast) => {
+    const started = this.runner.start(job, lease, isTrial, (isLast) => {
       const end = { freesLane: isLast && job.hasNext }
       this.held--
       this.attemptMs = monotonicMs(this.clock) - beganMs
+      line.reporting.set(job.held, monotonicMs(this.clock) + slowReportMs)
       line.ends.push(end)
       line.feed.demand = afterEnd(line.feed.demand, end)
       this.feeds.news.openUnsafe()
     })
+    return Effect.tap(started, (fiber) => Effect.sync(() => fiber.addObserver(() => line.reporting.delete(job.held))))
   }
 }

@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { Option } from "effect"
 import * as Table from "../../model/Table.ts"
 import type { Call, Handlers, Program } from "../../replicated/ReplicatedService.ts"
 import { freshId } from "../../services/Leases.ts"
@@ -47,10 +48,12 @@ function* endPauses(type: Type, before: Outbox, job: string, call: Call): Progra
 }
 
 /** How many jobs a claim may take. Only one node runs them at a time, so a bad one cannot take down a majority at once. */
-const roomFor = (outbox: Outbox, { concurrency, count, job, node }: Claim, call: Call): number => {
+const roomFor = (outbox: Outbox, { concurrency, count, ended = [], job, node }: Claim, call: Call): number => {
   const demand = demandOf(outbox, job, partitionOf(call))
   const isElsewhere = node !== null && demand.node !== null && demand.node !== node
-  return isElsewhere ? 0 : Math.min(count, concurrency - demand.running)
+  const isLeased = ({ entry, ticket }: Held) =>
+    Option.exists(Table.get(Table.unlocked(outbox), entry), ({ progress }) => leaseOf(progress)?.ticket === ticket)
+  return isElsewhere ? 0 : Math.min(count, concurrency - demand.running + ended.filter(isLeased).length)
 }
 
 function* beginAttempt(outbox: Outbox, job: Lifecycle.Begun, { node, wants }: Claim, call: Call) {
@@ -74,9 +77,11 @@ function* claim(type: Type, before: Outbox, asked: Claim, call: Call) {
   let { after } = asked
   let length = 0
   const room = roomFor(outbox, asked, call)
+  const locked = new Set(asked.ended?.map(({ entry: [actor] }) => actor))
+  const isFree = (job: Outbox.Job) => !locked.has(job.actor) && isFreeIn(call)(job)
   const jobs: Array<Claimed> = []
   for (let turns = 0; turns < maxJobsPerCall && jobs.length < room; turns++) {
-    const job = nextIn(outbox, asked.job, asked.wants === "ready" ? "ready" : "suspect", after, isFreeIn(call))
+    const job = nextIn(outbox, asked.job, asked.wants === "ready" ? "ready" : "suspect", after, isFree)
     if (job === undefined || (jobs.length > 0 && length + job.payload.length > fullClaimLength)) break
     after = job.actor
     if (!type.isOwned(job, call.partition)) continue

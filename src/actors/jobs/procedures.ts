@@ -29,6 +29,10 @@ export const Demand = Schema.Struct({
 })
 export type Demand = typeof Demand.Type
 
+const Held = Schema.Struct({ entry: EntryKey, id: Schema.String, ticket: Schema.String })
+/** Names an attempt. */
+export type Held = typeof Held.Type
+
 export const Claim = Schema.Struct({
   job: Schema.String,
   /** The most jobs to take, and the most that may run afterwards. */
@@ -38,14 +42,12 @@ export const Claim = Schema.Struct({
   wants: Schema.Literals(["ready", "suspect", "suspect alone"]),
   /** The actor that has had the last turn. */
   after: Schema.String,
+  /** The worker's attempts that have ended, but whose reports wait for a lock. They take no room, and their actors get no turn. */
+  ended: Schema.optionalKey(Schema.Array(Held)),
   /** The worker's node, if other nodes are to take no jobs meanwhile. */
   node: Schema.NullOr(Schema.String),
 })
 export type Claim = typeof Claim.Type
-
-const Held = Schema.Struct({ entry: EntryKey, id: Schema.String, ticket: Schema.String })
-/** Names an attempt. */
-export type Held = typeof Held.Type
 
 /** A job under a new lease. Its payload is JSON. */
 export const Claimed = Schema.Struct({

@@ -2,8 +2,8 @@
 import { expect } from "@effect/vitest"
 import { Effect } from "effect"
 import { Transaction } from "@synod/synod"
-import { hall, inCluster, run, textsOf } from "../fixture.ts"
-import { probe, reporting, startProcess, untaken } from "./fixture.ts"
+import { hall, inbox, inCluster, Room, room, run, script, textsOf } from "../fixture.ts"
+import { probe, report, reporting, startProcess, untaken } from "./fixture.ts"
 
 const keptOpen = <E, R>(calls: Effect.Effect<unknown, E, R>) =>
   Transaction.run(Effect.andThen(calls, Effect.sleep("16 seconds")), { timeout: "30 seconds" })
@@ -39,3 +39,21 @@ inCluster("a job keeps its lease while its report waits for a transaction", func
   yield* Effect.andThen(Transaction.run(enqueued, { timeout: "30 seconds" }), Effect.sleep("2 seconds"))
   expect(reported.events).toEqual(["begin short 1", "end short 1", "begin next 1", "end next 1"])
 }, { services: reporting(reported.job) })
+
+const yard = { ...hall, name: "yard" }
+const locking = {
+  "writes its state": run((room) => room.set({ topic: "locked" })),
+  "sends it a message": run(() => Room.send(hall).Run(script(() => Effect.void))),
+}
+for (const [what, lock] of Object.entries(locking)) {
+  const many = probe(() => Effect.sleep(300), { concurrency: 2 })
+  const Probe = (ended: Parameters<typeof report>[0], self: { set: (state: object) => Effect.Effect<void> }) =>
+    Effect.andThen(self.set({ topic: "done" }), report(ended))
+  inCluster(`an actor's finished jobs leave their places to others while a transaction ${what}`, function* () {
+    yield* many.enqueue([..."abcdefgh"])
+    yield* Effect.forkChild(keptOpen(lock))
+    yield* Effect.delay(many.enqueue(["free"], {}, yard), 1000)
+    expect(yield* Effect.delay(textsOf("ann"), 1500)).toEqual(["free: done"])
+    expect([(yield* Effect.delay(textsOf("ann"), "17 seconds")).length, many.seen.most]).toEqual([9, 2])
+  }, { services: [room([many.job], { onResult: { Probe } }), inbox()] })
+}

@@ -42,6 +42,12 @@ export interface Runner {
 /** The later answer to a job that had to wait. For a read, `done` says that it has had its turn. */
 export type Late = readonly [job: string, answer: Answer]
 
+/** Whom a run has had to wait for, and the locks that it needed. */
+export interface Blocker {
+  readonly rank: Rank
+  readonly lockSet: LockSet
+}
+
 const aborted = (problem: string): Answer => ({ _tag: "Invalid", problem, reason: "Aborted" })
 
 const abortedInQueue = "it waited for a lock until its timeout, or until it had to give way; see synod transactions"
@@ -69,6 +75,7 @@ export class Scheduler {
   late: Array<Late> = []
   /** The waiter that is running. If it must wait again, it keeps its age. */
   private woken: Waiter | undefined
+  private readonly blockersOfDueWork = new Map<string, Blocker>()
   private readonly runner: Runner
 
   constructor(runner: Runner, installed: TransactionRecords) {
@@ -108,6 +115,17 @@ export class Scheduler {
       undefined,
       (speculation) => this.settle({ _tag: "Due", name: service.service.name }, speculation) === undefined,
     )
+  }
+
+  /** Whom the due work of a service has last had to wait for, since the previous call. */
+  takeBlocker(service: string): Blocker | undefined {
+    const blocker = this.blockersOfDueWork.get(service)
+    this.blockersOfDueWork.delete(service)
+    return blocker
+  }
+
+  stillBlocks({ lockSet, rank }: Blocker): boolean {
+    return this.transactions.locks.conflictsOf(lockSet).some((other) => other.rank.name === rank.name)
   }
 
   /** Gives a read a place in the queue, or its turn at once. */
@@ -183,13 +201,21 @@ export class Scheduler {
     const { runner: { timestamp: { nowMs } }, transactions } = this
     if (transactions.locks.conflictsOf(lockSet).length === 0) return undefined
     const earlier = transactions.waiters.find(job) ?? (this.woken?.name === nameOfJob(job) ? this.woken : undefined)
-    if (transactions.blockersOf({ lockSet, rank: this.rankOf(job, lockSet, earlier) }).length === 0) {
-      return undefined
-    }
+    const [blocker] = transactions.blockersOf({ lockSet, rank: this.rankOf(job, lockSet, earlier) })
+    if (blocker === undefined) return undefined
+    if (job._tag === "Due") this.blockersOfDueWork.set(job.name, { lockSet, rank: blocker.rank })
     if (earlier !== undefined && transactions.waiters.has(earlier)) return waiting
-    const wanted = bounded(lockSet)
+    const wanted = job._tag === "Due" && !transactions.followsOldRules
+      ? this.contested(bounded(lockSet))
+      : bounded(lockSet)
     const expiryMs = earlier?.expiryMs ?? (job._tag === "Due" ? Infinity : onGrid(nowMs + maxLockWaitMs))
     return this.wait(job, { lockSet: wanted, rank: this.rankOf(job, wanted, earlier) }, expiryMs)
+  }
+
+  /** Due work queues only for the locks that are in its way. The others, as that on the lane of a message, would hold up its sender. */
+  private contested({ locks }: LockSet): LockSet {
+    const isContested = (lock: Lock) => this.transactions.locks.conflictsOf(new LockSet([lock])).length > 0
+    return new LockSet(locks.filter((lock) => lock._tag === "Shared" || isContested(lock)))
   }
 
   /** A job outside any transaction wounds nobody. So it counts as younger than all holders, whatever their clocks say. */

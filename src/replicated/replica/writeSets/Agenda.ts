@@ -23,6 +23,7 @@ import { Backlog } from "../turns/Backlog.ts"
 import { lightMs } from "../turns/Costs.ts"
 import { nameOfRun } from "../turns/Overruns.ts"
 import type { Ticket, Turns } from "../turns/Turns.ts"
+import { SkippedRows } from "./SkippedRows.ts"
 
 /** A row to run. */
 export interface Chosen {
@@ -61,7 +62,7 @@ export class Agenda {
   /** The row that was chosen last, and those that have been skipped since. */
   private latest: Stretch | undefined
   private turn: Turn | undefined
-  private skipped: Array<Stretch> = []
+  private skipped = new SkippedRows<Stretch>()
   private readonly counts = new Map<string, number>()
   /** They wait here until the time limit of the batch is over. */
   private readonly tickets: Array<Ticket> = []
@@ -126,6 +127,7 @@ export class Agenda {
     this.endTurn()
     if (this.service.dueWork.isSuspended || this.scans?.some((scan) => scan.isAheadOf(this.evaluator))) this.close()
     if (this.scans !== undefined) this.catchUp(this.scans)
+    if (this.mayHideRows) this.uncover()
     this.isBehind = isCut || this.hasRows
     for (const ticket of this.tickets.splice(0)) this.turns.awaitTurn(ticket)
   }
@@ -148,6 +150,22 @@ export class Agenda {
       this.waiting.push({ row, runnable, lane: runnable.actor, last: row })
       return []
     }
+    return this.newScans()
+  }
+
+  /** The plain order goes on behind a skipped row. But the row of another owner may come to lie before that. */
+  private get mayHideRows(): boolean {
+    return this.rows.skipped !== undefined && this.hasOwners && !this.service.dueWork.isSuspended
+  }
+
+  /** Looks for such rows, and for skipped ones whose locks are free. */
+  private uncover(): void {
+    const { scheduler } = this.evaluator
+    if (this.scans === undefined) [this.scans, this.hasSeenAll] = [this.newScans(), false]
+    this.waiting.unshift(this.skipped.take((blocker) => blocker !== undefined && !scheduler.stillBlocks(blocker)))
+  }
+
+  private newScans(): ReadonlyArray<DueScan> {
     return this.rows.tables.flatMap((table) => dueIndexes.map((index) => new DueScan(() => this.rows, table, index)))
   }
 
@@ -155,7 +173,7 @@ export class Agenda {
     this.scans = this.latest = this.turn = undefined
     this.hasSeenAll = true
     this.isBehind = false
-    this.skipped = []
+    this.skipped = new SkippedRows()
     this.counts.clear()
   }
 
@@ -163,17 +181,17 @@ export class Agenda {
   private catchUp(scans: ReadonlyArray<DueScan>): void {
     const { latest, waiting } = this
     this.latest = undefined
-    if (latest?.row.isSkipped) this.skipped.push(latest)
+    if (latest?.row.isSkipped) this.skipped.add(latest, this.evaluator.scheduler.takeBlocker(this.service.service.name))
     else if (latest !== undefined && this.isDue(latest)) {
       this.endTurn()
       waiting.unshift([latest])
     }
-    if (this.turn !== undefined) return
-    if (waiting.size === 0 && this.hasSeenAll) return this.leaveLanes()
-    if (this.rows.skipped === undefined && this.skipped.length > 0) {
-      for (const { row } of this.skipped) row.isSkipped = false
-      waiting.unshift(this.skipped.splice(0))
+    if (this.rows.skipped === undefined && !this.skipped.isEmpty) {
+      this.endTurn()
+      waiting.unshift(this.skipped.take())
     }
+    if (this.turn !== undefined) return
+    if (waiting.size === 0 && this.hasSeenAll && !this.mayHideRows) return this.leaveLanes()
     for (const scan of scans) scan.follow((row) => waiting.push(this.stretchOf(row, this.laneOf(row))))
   }
 

@@ -36,6 +36,10 @@ export class Agendas {
     this.evaluator = evaluator
     this.turns = turns
     this.wake = wake
+    // An earlier leader may have left rows before one that it has skipped.
+    for (const service of evaluator.services.values()) {
+      if (service.dueWork.rows.skipped !== undefined) this.of(service).settle(false)
+    }
   }
 
   /** Whether rows wait that could run now. */
