@@ -57,7 +57,10 @@ export const faultOf = ({ actors, jobs }: Receivers, entry: Entry): string | und
 /** Only its handler gets the caller of an entry, so that of a job matters only if its result is awaited. */
 const faultOfCaller = ({ actors }: Receivers, schemas: ProvidedByKey, entry: Entry): string | undefined => {
   const { isAwaited, procedure, provided, service } = entry
-  if (provided !== undefined) return isAwaited === false ? undefined : StoredCallers.faultIn(schemas, provided)
+  if (provided !== undefined) {
+    const fault = isAwaited === false ? undefined : StoredCallers.faultIn(schemas, provided)
+    return fault && `${fault}. That may show only later in its chain, at the first handler that needs the caller`
+  }
   const rpc = isJob(entry) ? undefined : actors.get(service)?.get(procedure)
   if (rpc === undefined || propsOf(rpc).middlewares.size === 0 || schemas.size === 0) return undefined
   return "it has no caller, but its procedure now has middleware; add that procedure to its group after the middleware"

@@ -38,6 +38,7 @@ let current: Processor | undefined
 let isFree = false
 
 const stopped = () => new Error("the simulated processor has stopped this code")
+const endless = () => new Error('this code hangs its simulated node; the option "timeLimits: true" stops a handler')
 
 /** The processor of a node, from one start to its next crash. */
 export class Processor {
@@ -52,6 +53,7 @@ export class Processor {
   /** The true time at which the running code is stopped. */
   #deadlineMs = Infinity
   #isStopped = false
+  #isReleased = false
   /** Whether that stop has been thrown. */
   #hasThrown = false
   readonly #outgoing: Array<Task> = []
@@ -93,9 +95,11 @@ export class Processor {
 
   /** Takes this much time. Throws if the code is stopped first, or would never go on. */
   spend(ms: number): void {
+    if (ms === Infinity && this.#deadlineMs === Infinity && this.#isReleased) throw endless()
     this.#work(ms)
     this.#hasThrown = this.#isStopped
-    if (this.#isStopped || (ms === Infinity && this.hangs)) throw stopped()
+    if (this.#isStopped) throw stopped()
+    if (ms === Infinity && this.hangs) throw endless()
   }
 
   /**
@@ -142,8 +146,9 @@ export class Processor {
     })
   }
 
-  /** Lets a processor that hangs go on, so that its node can end. */
+  /** Lets a processor that hangs go on, and never hang again, so that its node can end. */
   release(): void {
+    this.#isReleased = true
     if (this.#state === "hangs") this.#becomeIdle()
   }
 

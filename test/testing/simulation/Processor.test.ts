@@ -78,6 +78,15 @@ describe("A busy node", () => {
       yield* Fiber.await(endless)
       expect(yield* bare.directions).toContain("ab")
     })))
+
+  it.effect("does not hang again once it was released, so that its node can end", () =>
+    onBare(({ cluster }) =>
+      cluster.on(a)(Effect.map(OwnProcessor, (processor) => {
+        processor!.release()
+        expect(() => busyFor(Infinity)).toThrow("timeLimits: true")
+        expect(processor!.hangs).toBe(false)
+      }))
+    ))
 })
 
 describe("A simulated time limit", () => {
