@@ -104,6 +104,8 @@ export interface Pace {
   resumes(): boolean
   /** Called right before an outermost handler runs. */
   begin(run: Run): void
+  /** Called when locks were freed. Returns whether any due row has waited for them. */
+  freeRows?(): boolean
   /** Called after the last one, before the write set is made. */
   finish?(): void
 }
@@ -132,6 +134,7 @@ export abstract class Evaluator extends MachineState {
       call: (call) => this.callOnce(call, this.seed),
       hasTime: () => this.pace?.resumes() !== false,
       runDue: (service) => this.runDue(service, this.seed),
+      runFreedRows: () => this.pace?.freeRows?.() && this.sweep(),
     }, installed.transactions)
     this.transactions = this.scheduler.transactions
   }

@@ -37,6 +37,8 @@ export interface Runner {
   /** Whether the batch has time for that. */
   readonly hasTime: () => boolean
   readonly runDue: (service: ServiceInstance) => void
+  /** Runs the due rows whose locks are free again, if a leader has kept track of them. */
+  readonly runFreedRows: () => void
 }
 
 /** The later answer to a job that had to wait. For a read, `done` says that it has had its turn. */
@@ -125,7 +127,9 @@ export class Scheduler {
   }
 
   stillBlocks({ lockSet, rank }: Blocker): boolean {
-    return this.transactions.locks.conflictsOf(lockSet).some((other) => other.rank.name === rank.name)
+    return this.transactions.locks.conflictsOf(lockSet).some((other) =>
+      other instanceof OpenTransaction && other.rank.name === rank.name
+    )
   }
 
   /** Gives a read a place in the queue, or its turn at once. */
@@ -139,6 +143,7 @@ export class Scheduler {
 
   /** Runs all jobs whose turn has come. Call it after each entry. */
   wake(): void {
+    if (this.transactions.hasFreed) this.runner.runFreedRows()
     this.transactions.wake(this.resume)
   }
 
@@ -201,13 +206,14 @@ export class Scheduler {
     const { runner: { timestamp: { nowMs } }, transactions } = this
     if (transactions.locks.conflictsOf(lockSet).length === 0) return undefined
     const earlier = transactions.waiters.find(job) ?? (this.woken?.name === nameOfJob(job) ? this.woken : undefined)
-    const [blocker] = transactions.blockersOf({ lockSet, rank: this.rankOf(job, lockSet, earlier) })
+    const blockers = transactions.blockersOf({ lockSet, rank: this.rankOf(job, lockSet, earlier) })
+    // Most due rows have no place in the queue, and would never get a turn behind it. They keep no lock, so they may pass it.
+    const passesQueue = job._tag === "Due" && !transactions.followsOldRules
+    const blocker = blockers.find((other) => !passesQueue || other instanceof OpenTransaction)
     if (blocker === undefined) return undefined
     if (job._tag === "Due") this.blockersOfDueWork.set(job.name, { lockSet, rank: blocker.rank })
     if (earlier !== undefined && transactions.waiters.has(earlier)) return waiting
-    const wanted = job._tag === "Due" && !transactions.followsOldRules
-      ? this.contested(bounded(lockSet))
-      : bounded(lockSet)
+    const wanted = passesQueue ? this.contested(bounded(lockSet)) : bounded(lockSet)
     const expiryMs = earlier?.expiryMs ?? (job._tag === "Due" ? Infinity : onGrid(nowMs + maxLockWaitMs))
     return this.wait(job, { lockSet: wanted, rank: this.rankOf(job, wanted, earlier) }, expiryMs)
   }

@@ -551,7 +551,7 @@ export class Transactions extends TransactionRecords {
    */
   followsOldRules = true
   /** Whether a claim has gone since the waiters were last looked at. */
-  private hasFreed = false
+  hasFreed = false
   private writes: Array<TransactionWrite> = []
   private readonly effects: Effects
 

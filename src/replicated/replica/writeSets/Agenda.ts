@@ -127,9 +127,20 @@ export class Agenda {
     this.endTurn()
     if (this.service.dueWork.isSuspended || this.scans?.some((scan) => scan.isAheadOf(this.evaluator))) this.close()
     if (this.scans !== undefined) this.catchUp(this.scans)
-    if (this.mayHideRows) this.uncover()
+    if (this.mayHideRows && this.scans === undefined) [this.scans, this.hasSeenAll] = [this.newScans(), false]
+    this.freeRows()
     this.isBehind = isCut || this.hasRows
     for (const ticket of this.tickets.splice(0)) this.turns.awaitTurn(ticket)
+  }
+
+  /** Takes back the skipped rows whose locks are free again. Returns whether there are any. */
+  freeRows(): boolean {
+    if (this.skipped.isEmpty || !this.hasOwners) return false
+    const free = this.skipped.take((blocker) => blocker !== undefined && !this.evaluator.scheduler.stillBlocks(blocker))
+    if (free.length === 0) return false
+    this.endTurn()
+    this.waiting.unshift(free)
+    return true
   }
 
   /** Goes back to the plain order. */
@@ -156,13 +167,6 @@ export class Agenda {
   /** The plain order goes on behind a skipped row. But the row of another owner may come to lie before that. */
   private get mayHideRows(): boolean {
     return this.rows.skipped !== undefined && this.hasOwners && !this.service.dueWork.isSuspended
-  }
-
-  /** Looks for such rows, and for skipped ones whose locks are free. */
-  private uncover(): void {
-    const { scheduler } = this.evaluator
-    if (this.scans === undefined) [this.scans, this.hasSeenAll] = [this.newScans(), false]
-    this.waiting.unshift(this.skipped.take((blocker) => blocker !== undefined && !scheduler.stillBlocks(blocker)))
   }
 
   private newScans(): ReadonlyArray<DueScan> {

@@ -85,6 +85,11 @@ export class Agendas {
     this.awaitedUntilMs.set(service, this.evaluator.nowMs + maxWaitMs)
   }
 
+  /** Takes back the rows whose locks are free again. Returns whether there are any. */
+  freeRows(): boolean {
+    return Array.from(this.agendas.values(), (agenda) => agenda.freeRows()).includes(true)
+  }
+
   /** Puts the services that are behind after the others, which need little time. */
   order(services: ReadonlyArray<ServiceInstance>): ReadonlyArray<ServiceInstance> {
     const { behind } = this

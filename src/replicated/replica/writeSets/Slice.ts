@@ -127,6 +127,10 @@ export class Slice implements Pace {
     return this.resumed++ === 0 || (!this.hadSlowRun && this.usedMs.calls < batchSliceMs)
   }
 
+  freeRows(): boolean {
+    return this.with.agendas.freeRows()
+  }
+
   begin(run: Run): void {
     const { reason, service, where } = run
     const kind = reason._tag === "Call" ? "calls" : "due"
