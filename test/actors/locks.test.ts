@@ -1,7 +1,8 @@
 /** A transaction holds up only the messages for the actors that it has locked. */
 import { expect } from "@effect/vitest"
-import { Duration, Effect } from "effect"
+import { Duration, Effect, Fiber } from "effect"
 import { Transaction } from "@synod/synod"
+import { TestCluster } from "@synod/synod/testing"
 import { hall, Inbox, inCluster, run, textsOf } from "./fixture.ts"
 
 const lock = Effect.fnUntraced(function* (key: string, ms: number) {
@@ -32,4 +33,43 @@ inCluster("a sender does not wait for the lock that its earlier message waits fo
 inCluster("a message that has met a short transaction does not wait for another actor's long one", function* () {
   yield* Effect.all([lock("bad", 8000), send("a", "bad"), lock("ann", 500), send("b", "ann")])
   expect(yield* Effect.delay(textsOf("ann"), 1000)).toEqual(["locked", "b"])
+})
+
+inCluster(
+  "a message gets between the transactions on its actor, although another actor's has waited longer",
+  function* () {
+    yield* Effect.all([lock("bad", 8000), send("a", "bad")])
+    const put = (yield* Inbox.client)("ann").Put({ text: "busy" })
+    yield* Effect.replicateEffect(
+      Effect.forkChild(Effect.forever(Transaction.run(Effect.andThen(put, Effect.sleep(170))))),
+      2,
+    )
+    yield* Effect.delay(send("b", "ann"), 500)
+    expect(yield* Effect.delay(textsOf("ann"), 500)).toContain("b")
+  },
+)
+
+inCluster("a split waits for a long transaction without pausing other actors", function* () {
+  yield* lock("bad", 12_000)
+  const split = yield* Effect.forkChild(TestCluster.split)
+  // Ann moves.
+  const put = Effect.delay(Effect.timed((yield* Inbox.client)("ann").Put({ text: "" })), 500)
+  const waits = (yield* Effect.replicateEffect(put, 20)).map(([took]) => Duration.toMillis(took))
+  expect(Math.max(...waits)).toBeLessThan(100)
+  yield* Fiber.join(split)
+  expect(yield* textsOf("bad")).toEqual(["locked"])
+})
+
+inCluster("a split ends although long transactions keep overlapping, and each takes effect once", function* () {
+  const keys = [..."abcdefgh"]
+  const all = yield* Effect.forkChild(
+    Effect.andThen(
+      Effect.forEach(keys, (key) => Effect.andThen(lock(key, 8000), Effect.sleep(3000))),
+      Effect.sleep(20_000),
+    ),
+  )
+  const [took] = yield* Effect.delay(Effect.timed(TestCluster.split), 500)
+  expect(Duration.toMillis(took)).toBeLessThan(22_000)
+  yield* Fiber.join(all)
+  expect(yield* Effect.forEach(keys, textsOf)).toEqual(keys.map(() => ["locked"]))
 })

@@ -6,8 +6,8 @@
 import { Array as Arr, Effect, Latch, Schedule } from "effect"
 import type { Partition } from "../../model/Partition.ts"
 import { each } from "../../replicated/client/partitions/each.ts"
-import * as Transaction from "../../replicated/client/transactions/Transaction.ts"
 import { Partitions } from "../../services/partitions/contract.ts"
+import { abortSlowTransactions } from "../../services/partitions/transactions.ts"
 import { type DownloadOptions, NoBackup, type Source, sourcesOf } from "../backup.ts"
 import { type ClusterAccess, readAuthority } from "../cluster.ts"
 import { allPartitions, atPartition } from "../deployment.ts"
@@ -15,8 +15,6 @@ import { printError } from "../output.ts"
 
 /** Each attempt asks other nodes, and may hold the partitions for twice as long as the last. */
 const [attempts, firstHoldMs] = [4, 4000]
-
-const graceMs = 500
 
 const together = { concurrency: "unbounded" } as const
 
@@ -35,14 +33,8 @@ const hold = Effect.fnUntraced(function* (partition: Partition, backup: string, 
 }, (effect, partition) => naming(partition)(effect))
 
 /** A transaction that needs another call would outwait the hold. So its home aborts it, and its client tries again. */
-const abortIfSlow = ({ ageMs, home, name, state }: Transaction.Listed) =>
-  state === "open" && home === null && ageMs > graceMs
-    // It may have ended meanwhile.
-    ? Effect.catchTag(Transaction.end(name, "aborted"), "Rejected", () => Effect.void)
-    : Effect.void
-
 const awaitTransactions = (forMs: number) =>
-  Effect.tap(Transaction.list, Effect.forEach(abortIfSlow, together)).pipe(
+  abortSlowTransactions.pipe(
     Effect.repeat({ until: ({ length }) => length === 0, schedule: Schedule.spaced("10 millis") }),
     Effect.timeoutOrElse({
       duration: forMs,

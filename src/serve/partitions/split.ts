@@ -9,54 +9,102 @@ import { knobs } from "../../internal/knobs.ts"
 import { messageOf } from "../../internal/messageOf.ts"
 import { longRest, rest } from "../../internal/time/rest.ts"
 import { ownerOf } from "../../model/Partition.ts"
+import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import type { Transfer } from "../../replicated/machine/partitions/Transfer.ts"
 import { cut } from "../../replicated/machine/snapshot/json.ts"
 import type { Split } from "../../replicated/wire/partitions.ts"
 import { PartitionRefused, Partitions } from "../../services/partitions/contract.ts"
+import { abortSlowTransactions } from "../../services/partitions/transactions.ts"
 import { clientAt, type Duty } from "./duty.ts"
 
 /** The first and the longest freeze. One that was too short ends by itself, and the next is twice as long. */
 const [firstFreezeMs, maxFreezeMs] = [750, 12_000]
 
+/** Only a long last page is worth a longer freeze than this. For the transactions of other clusters, the split waits instead of the callers. */
+const maxFreezeForTransactionsMs = 3000
+
+const heldUp = "it waits until no long transaction is open; see synod transactions"
+
 const nextPage = (transfer: Transfer) =>
   Effect.try({ try: () => transfer.next(), catch: (error) => new PartitionRefused({ problem: messageOf(error) }) })
 
 /** Begins a transfer, and reports its progress until the scope closes. */
-const begin = Effect.fnUntraced(function* ({ local, own }: Duty, kind: "copy" | "remove", { target, to }: Split) {
-  const transfer = yield* local.transfer(kind, { from: target.from, to })
-  const note = Effect.suspend(() => own.Note({ progress: transfer.progress, problem: null }))
-  yield* Effect.forkScoped(Effect.schedule(note, Schedule.spaced("1 second")))
-  return transfer
-})
+const begin = Effect.fnUntraced(
+  function* (
+    { local, own }: Duty,
+    kind: "copy" | "remove",
+    { target, to }: Split,
+    problem: () => string | null = () => null,
+  ) {
+    const transfer = yield* local.transfer(kind, { from: target.from, to })
+    const note = Effect.suspend(() => own.Note({ progress: transfer.progress, problem: problem() }))
+    yield* Effect.forkScoped(Effect.schedule(note, Schedule.spaced("1 second")))
+    return transfer
+  },
+)
 
 /** Waits until this replica has installed a step. It may have lost its leadership, and be behind. */
 const installed = ({ local }: Duty, epoch: number) =>
   Stream.runHead(Stream.filter(local.changes, ({ state }) => state.epoch >= epoch))
 
-/** Waits for the transactions that may hold locks in the frozen buckets. No others can take any. */
-const awaitTransactions = Effect.fnUntraced(function* ({ local }: Duty) {
+/** Waits for the transactions that are open now, while the split stays in its phase. Returns whether they have ended. */
+const awaitTransactions = Effect.fnUntraced(function* ({ local }: Duty, phase: Split["phase"]) {
   const open = local.transactions
-  while (!open.isDisjointFrom(local.transactions) && local.ownership.state.split?.phase === "frozen") {
+  while (!open.isDisjointFrom(local.transactions) && local.ownership.state.split?.phase === phase) {
     yield* Effect.sleep("10 millis")
   }
+  return open.isDisjointFrom(local.transactions)
 })
 
+/** Long transactions that keep overlapping would outlast every freeze. */
+const keepAborting = ({ partitions }: Duty) =>
+  Effect.forever(Effect.delay(Effect.provideService(abortSlowTransactions, ReplicatedClient, partitions.home), 100))
+
 /** Returns an effect that sends pages until the target has all that this replica has installed. */
-const makeCatchUp = Effect.fnUntraced(function* (duty: Duty, split: Split, epoch: number) {
-  const { Receive } = yield* clientAt(duty, split.target, Partitions.client)
-  const transfer = yield* begin(duty, "copy", split)
-  let number = 0
-  const sendPage = Effect.gen(function* () {
-    const [page, isDone] = yield* nextPage(transfer)
-    const pieces = Array.from(cut([JSON.stringify(page)], 2 * knobs.splitPageLength))
-    yield* Effect.forEach(
-      pieces,
-      (text, at) =>
-        Receive({ epoch, number: number++, text, isLast: at === pieces.length - 1, nowMs: duty.local.nowMs }),
+const makeCatchUp = Effect.fnUntraced(
+  function* (duty: Duty, split: Split, epoch: number, problem: () => string | null) {
+    const { Receive } = yield* clientAt(duty, split.target, Partitions.client)
+    const transfer = yield* begin(duty, "copy", split, problem)
+    let number = 0
+    const sendPage = Effect.gen(function* () {
+      const [page, isDone] = yield* nextPage(transfer)
+      const pieces = Array.from(cut([JSON.stringify(page)], 2 * knobs.splitPageLength))
+      yield* Effect.forEach(
+        pieces,
+        (text, at) =>
+          Receive({ epoch, number: number++, text, isLast: at === pieces.length - 1, nowMs: duty.local.nowMs }),
+      )
+      return isDone
+    })
+    return Effect.repeat(sendPage, { until: (isDone) => isDone })
+  },
+)
+
+/** Catches up and freezes, again and again, until a freeze has lasted long enough for the cut. */
+const freezeUntilCut = Effect.fnUntraced(function* (duty: Duty, split: Split, firstEpoch: number) {
+  const { own } = duty
+  let problem: string | null = null
+  const catchUp = yield* makeCatchUp(duty, split, firstEpoch, () => problem)
+  const complain = Effect.delay(Effect.andThen(Effect.sync(() => problem = heldUp), Effect.never), "1 second")
+  for (let forMs = firstFreezeMs, epoch = firstEpoch;;) {
+    yield* catchUp
+    // A transaction that has been open for a while is likely to outlast the freeze.
+    yield* Effect.raceFirst(awaitTransactions(duty, "copying"), complain)
+    yield* catchUp
+    epoch = yield* own.Freeze({ epoch, forMs })
+    yield* installed(duty, epoch)
+    // Only these may hold locks in the frozen buckets. No others can take any.
+    const haveEnded = yield* Effect.raceFirst(
+      awaitTransactions(duty, "frozen"),
+      forMs === firstFreezeMs ? Effect.never : keepAborting(duty),
     )
-    return isDone
-  })
-  return Effect.repeat(sendPage, { until: (isDone) => isDone })
+    problem = haveEnded ? null : heldUp
+    yield* catchUp
+    if (yield* own.Cut({ epoch })) return
+    // The calls that have waited get their turn.
+    yield* Effect.sleep(forMs)
+    forMs = Math.min(2 * forMs, haveEnded ? maxFreezeMs : maxFreezeForTransactionsMs)
+  }
 })
 
 /** Copies the moving buckets, and cuts. It undoes the split if the target refuses to take part. */
@@ -69,7 +117,7 @@ export const copyAndCut = Effect.fnUntraced(function* (duty: Duty, split: Split)
   }
   // Nothing can have replaced the only partition, so its calls need not wait for a check at the cut.
   if (local.ownership.own === undefined) local.admit()
-  let epoch = yield* own.Copy({ target: target.id, samples: local.sample() })
+  const epoch = yield* own.Copy({ target: target.id, samples: local.sample() })
   yield* installed(duty, epoch)
   const { directory, from, samples } = local.ownership.state
   const { Join } = yield* clientAt(duty, target, Partitions.client)
@@ -78,17 +126,7 @@ export const copyAndCut = Effect.fnUntraced(function* (duty: Duty, split: Split)
     ["PartitionRefused", "Rejected"],
     ({ problem }) => own.Undo({ target: target.id, problem }),
   )
-  const catchUp = yield* makeCatchUp(duty, split, epoch)
-  for (let forMs = firstFreezeMs;; forMs = Math.min(2 * forMs, maxFreezeMs)) {
-    yield* catchUp
-    epoch = yield* own.Freeze({ epoch, forMs })
-    yield* installed(duty, epoch)
-    yield* awaitTransactions(duty)
-    yield* catchUp
-    if (yield* own.Cut({ epoch })) return
-    // The calls that have waited get their turn.
-    yield* Effect.sleep(forMs)
-  }
+  yield* freezeUntilCut(duty, split, epoch)
 }, Effect.scoped)
 
 /** Removes the rows that have moved, once their new owner serves. */
