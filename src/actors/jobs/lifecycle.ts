@@ -210,8 +210,11 @@ export function* end(type: Type, before: Outbox, job: Job, ending: Ending | null
 }
 
 /** A worker sends a text in place of a result that its own Schema refuses. One of another version may have another Schema. */
-const faultOfResult = ({ jobs }: Type, { procedure }: Job, { result }: Ending): string | undefined => {
-  const worker = jobs.get(procedure)
+const faultOfResult = ({ jobs }: Type, job: Job, { result }: Ending): string | undefined => {
+  const worker = jobs.get(job.procedure)
+  // A result comes with its payload, so cancelling a stuck job would only make a stuck message.
+  const unreadable = leaseOf(job.progress) === undefined ? faultOfJob(worker, job) : undefined
+  if (unreadable !== undefined) return unreadable
   const work = worker && works.get(worker.offer)
   return result.startsWith('"') ? String(JSON.parse(result)) : work && faultIn(work.results(), result)
 }

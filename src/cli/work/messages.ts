@@ -172,7 +172,7 @@ export const show = Effect.fnUntraced(function* (type: string | undefined, id: s
 })
 
 const staysAside =
-  'the nodes cannot read this message, so it stays aside; "synod messages show" says why. Pass it on yourself and discard it, or undo the deploy that has changed its Schema'
+  'the nodes cannot read this message, so it stays aside; "synod messages show" says why. Pass it on yourself and discard it. If a deploy is the cause, a rollback helps too'
 
 /** An entry that is tried again and fails begins a new count of attempts. */
 const isStillAside = (keeper: Keeper, id: string): Effect.Effect<boolean, Error, ReplicatedClient> =>

@@ -177,3 +177,13 @@ inCluster("the error of a promise comes with its cause", function* () {
   yield* Effect.andThen(run(() => Fetch.enqueue(null)), Effect.sleep("2 seconds"))
   expect(yield* textsOf("ann")).toEqual([expect.stringContaining("fetch failed: refused")])
 }, reporting(Fetch))
+
+const Counted = Job.make("Hook", { payload: Schema.Int, run: () => Effect.never })
+const changed = hook()
+inCluster("the result of a cancelled job that a deploy cannot read holds up no later result", function* () {
+  yield* run(() => Counted.enqueue(1, { name: "old" }))
+  yield* (yield* TestCluster).deploy(reporting(changed.job).services)
+  yield* Effect.delay(run(() => changed.job.cancel("old")), "20 seconds")
+  yield* Effect.andThen(changed.enqueue(undefined, "a"), Effect.sleep("2 seconds"))
+  expect([yield* textsOf("ann"), yield* entries]).toMatchObject([['"a" A'], [{ kind: "failed" }]])
+}, reporting(Counted))
