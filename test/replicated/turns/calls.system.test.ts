@@ -19,6 +19,7 @@ const Mill = Actor.make("Mill", {
     Rpc.make("Spread", { payload }),
     Rpc.make("Pour", { payload: { length: Schema.Int }, success: Schema.String }),
     Rpc.make("Show", { payload: { length: Schema.Int }, success: Schema.String }).annotate(ReadOnly, true),
+    Rpc.make("Later", { payload }),
     Rpc.make("Store", { payload }),
     Rpc.make("StoreAll", { payload }),
     Rpc.make("Burst", { payload: { length: Schema.Int } }),
@@ -39,6 +40,7 @@ const server = Actor.implement(Mill, {
     Spread: (each) => Effect.forEach(Array(50).keys(), (n) => Mill.send(`${n}`).Grind(each), { discard: true }),
     Pour: ({ length }) => Effect.succeed("x".repeat(length)),
     Show: ({ length }) => Effect.succeed("~".repeat(length)),
+    Later: (each, { key }) => Mill.send(key).Grind(each),
     Store: ({ ms }, mill) => Effect.andThen(spend(ms), mill.sacks.set({ id: 1, flour: mill.key.padEnd(1_100_000) })),
     StoreAll: (each) => Effect.forEach(Array(20).keys(), (n) => Mill.send(`${n}`).Store(each), { discard: true }),
     Burst: ({ length }) => Effect.die(new Error("x".repeat(length))),
@@ -268,3 +270,11 @@ it.effect.each([1, 30])(
       expect(Math.max(...waits)).toBeLessThan(250)
     }).pipe(overSlowLinks),
 )
+
+it.effect("a long message takes effect, although quick calls keep running the same procedure of its actor", () =>
+  Effect.gen(function* () {
+    const { Grind, Later } = (yield* Mill.client)("mixed")
+    yield* Later({ ms: 400 })
+    const counts = yield* Effect.replicateEffect(Effect.delay(Grind({ ms: 0 }), 10), 40, { concurrency: 4 })
+    expect(Math.max(...counts)).toBe(41)
+  }).pipe(onCluster))

@@ -17,6 +17,8 @@ import type { LeaderEvaluator } from "../../machine/LeaderEvaluator.ts"
 import type { Overrun, Runnable } from "../../machine/Runnable.ts"
 import type { LongRun } from "../../machine/WriteSet.ts"
 import type { Core } from "../core.ts"
+import { maxOverruns } from "../limits.ts"
+import { Recent } from "../Recent.ts"
 import { slowMs } from "../turns/Costs.ts"
 import { briefMs, culpritOf, defectAfter, lateMs, nameOfRun, overrun, reportOf } from "../turns/Overruns.ts"
 import { sliceMs } from "../turns/Turns.ts"
@@ -46,10 +48,14 @@ export interface Hold {
   readonly isGranted: boolean
 }
 
+const nameOf = ({ actor, cohort, procedure }: Runnable): string => `${procedure} ${actor} ${cohort}`
+
 export class TimeLimits {
   hold: Hold | undefined
   /** For the next write set. */
   private longRun: LongRun | undefined
+  /** The runs that have needed more than a brief time. Quick runs of their actor may come between, and lower its cost. */
+  private readonly knownLong = new Recent<true>(maxOverruns)
   /** The name of the latest run that has got one more try. */
   private excused: string | undefined
   private readonly with: Pick<Core, "timers" | "turns">
@@ -67,7 +73,7 @@ export class TimeLimits {
   holdFor(slow: Runnable | undefined): number | undefined {
     const { hold, with: { turns } } = this
     if (hold?.isGranted === false) return hold.limitMs
-    if (slow === undefined || turns.costs.of(slow) < longMs) return undefined
+    if (slow === undefined || (turns.costs.of(slow) < longMs && !this.knownLong.get(nameOf(slow)))) return undefined
     const limitMs = this.allowedMs(slow) + slackMs
     return limitMs > Math.max(briefMs + slackMs, hold?.limitMs ?? 0) ? limitMs : undefined
   }
@@ -105,6 +111,9 @@ export class TimeLimits {
     slice.end()
     if (evaluator.spoiled !== undefined) return this.blame(evaluator.spoiled.runs, evaluator.spoiled.defect)
     const last = slice.runs.at(-1)
+    if (last !== undefined && last.ms < longMs && this.isPlanned(last, plan)) {
+      this.knownLong.delete(nameOf(last.runnable))
+    }
     if (last !== undefined && last.ms >= slowMs) this.restAfter(last, plan)
     // A limit below that of the batch can be enforced only in a turn of its own.
     const hasExceeded = within !== undefined && last?.canWait && !this.isPlanned(last, plan) &&
@@ -149,6 +158,7 @@ export class TimeLimits {
     const isAlone = this.holdsLog || this.isPlanned(last, plan)
     this.with.turns.ran(runnable, ms, false)
     this.restAfter(last, plan)
+    if (ms >= longMs) this.knownLong.set(nameOf(runnable), true)
     if (ofMemory !== undefined) return this.overran(last, ms, ofMemory)
     // A first stop may be the fault of a busy machine.
     const isAtFault = ms >= nearly * allowedMs && (isAlone || allowedMs < runnable.limitMs)
