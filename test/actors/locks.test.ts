@@ -2,8 +2,8 @@
 import { expect } from "@effect/vitest"
 import { Duration, Effect, Fiber } from "effect"
 import { Transaction } from "@synod/synod"
-import { TestCluster } from "@synod/synod/testing"
-import { hall, Inbox, inCluster, run, textsOf } from "./fixture.ts"
+import { busyFor, TestCluster } from "@synod/synod/testing"
+import { hall, Inbox, inbox, inCluster, room, run, textsOf } from "./fixture.ts"
 
 const lock = Effect.fnUntraced(function* (key: string, ms: number) {
   const put = (yield* Inbox.client)(key).Put({ text: "locked" })
@@ -72,4 +72,23 @@ inCluster("a split ends although long transactions keep overlapping, and each ta
   expect(Duration.toMillis(took)).toBeLessThan(22_000)
   yield* Fiber.join(all)
   expect(yield* Effect.forEach(keys, textsOf)).toEqual(keys.map(() => ["locked"]))
+})
+
+const keepBusy = <E, R>(call: Effect.Effect<unknown, E, R>) =>
+  Effect.replicateEffect(
+    Effect.delay(Effect.forkChild(Effect.forever(Transaction.run(Effect.andThen(call, Effect.sleep(170))))), 80),
+    2,
+  )
+
+for (const ms of [60, 400]) {
+  inCluster(`a message of ${ms} ms gets between the transactions on its actor`, function* () {
+    yield* keepBusy((yield* Inbox.client)("ann").Put({ text: "busy" }))
+    yield* send("slow", "ann")
+    expect(yield* Effect.delay(textsOf("ann"), 3000)).toContain("slow")
+  }, { services: [room(), inbox((text) => Effect.sync(() => busyFor(text === "slow" ? ms : 0)))], timeLimits: true })
+}
+
+inCluster("overlapping readers do not starve a message, although another actor's has waited longer", function* () {
+  yield* Effect.all([lock("bad", 8000), send("a", "bad"), keepBusy(textsOf("ann")), send("b", "ann")])
+  expect(yield* Effect.delay(textsOf("ann"), 500)).toEqual(["b"])
 })

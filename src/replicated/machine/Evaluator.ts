@@ -104,6 +104,8 @@ export interface Pace {
   resumes(): boolean
   /** Called right before an outermost handler runs. */
   begin(run: Run): void
+  /** The same for a due row, which otherwise waits for its turn. */
+  resumesRow?(service: ServiceInstance, row: DueRow): boolean
   /** Called when locks were freed. Returns whether any due row has waited for them. */
   freeRows?(): boolean
   /** Called after the last one, before the write set is made. */
@@ -134,6 +136,7 @@ export abstract class Evaluator extends MachineState {
       call: (call) => this.callOnce(call, this.seed),
       hasTime: () => this.pace?.resumes() !== false,
       runDue: (service) => this.runDue(service, this.seed),
+      runRow: (service, row) => this.runRow(service, row),
       runFreedRows: () => this.pace?.freeRows?.() && this.sweep(),
     }, installed.transactions)
     this.transactions = this.scheduler.transactions
@@ -360,12 +363,24 @@ export abstract class Evaluator extends MachineState {
     const isDue = service.dueWork.nextMs(this) <= this.nowMs || pace?.hasRows(service) === true
     if (!isDue || runningDue.has(service)) return
     const isNested = runningDue.size > 0
+    this.runRows(service, seed, pace && (() => pace.nextRow(service, isNested)))
+  }
+
+  private runRow(service: ServiceInstance, row: DueRow): void {
+    const rows = [row]
+    if (this.pace?.resumesRow?.(service, row) === true) this.runRows(service, this.seed, () => rows.pop())
+  }
+
+  private runRows(service: ServiceInstance, seed: number, nextRow: (() => DueRow | undefined) | undefined): void {
+    const { pace, runningDue } = this
     runningDue.add(service)
     service.dueWork.runOverdue(this, (where, row) => {
-      const speculation = this.mayMeetLocks(service) ? this.scheduler.speculationOfDueWork(service) : undefined
+      const speculation = this.mayMeetLocks(service)
+        ? this.scheduler.speculationOfDueWork(service, pace && row)
+        : undefined
       const reason: Reason = row === undefined ? { _tag: "Deadline" } : { _tag: "Row", row }
       return this.nextFrame({ service, where, reason }, seed, undefined, speculation)
-    }, pace && (() => pace.nextRow(service, isNested)))
+    }, nextRow)
     runningDue.delete(service)
   }
 

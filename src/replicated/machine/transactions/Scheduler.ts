@@ -4,9 +4,11 @@
  *
  * @module
  */
+import { violated } from "../../../internal/invariant.ts"
 import type { Ticket } from "../../wire/transactions.ts"
 import { type Answer, type Call, done } from "../Batch.ts"
 import * as ClusterVersion from "../ClusterVersion.ts"
+import type { DueRow } from "../DueRows.ts"
 import { maxLockWaitMs } from "../limits.ts"
 import type { ServiceInstance } from "../ServiceInstance.ts"
 import type { KeptAnswer } from "../Sessions.ts"
@@ -24,6 +26,7 @@ import {
   Waiter,
 } from "./Transactions.ts"
 import type { UncommittedWrites } from "./UncommittedWrites.ts"
+import { findRow, maxWaitingRows, nameOfRow } from "./waitingRows.ts"
 
 /** The state machine, as the scheduler sees it. */
 export interface Runner {
@@ -37,6 +40,8 @@ export interface Runner {
   /** Whether the batch has time for that. */
   readonly hasTime: () => boolean
   readonly runDue: (service: ServiceInstance) => void
+  /** Runs one due row, even a slow one, if the batch has time. */
+  readonly runRow: (service: ServiceInstance, row: DueRow) => void
   /** Runs the due rows whose locks are free again, if a leader has kept track of them. */
   readonly runFreedRows: () => void
 }
@@ -110,13 +115,15 @@ export class Scheduler {
   }
 
   /**
-   * A speculative run of due work. A service has one place in the queue, and all its waiting work runs in that turn.
+   * A speculative run of due work. A service has one place in the queue, and all its waiting work is due again in that turn.
+   * A leader names the row, which then gets a place of its own too.
    */
-  speculationOfDueWork(service: ServiceInstance): SpeculativeRun {
-    return new SpeculativeRun(
-      undefined,
-      (speculation) => this.settle({ _tag: "Due", name: service.service.name }, speculation) === undefined,
-    )
+  speculationOfDueWork({ service: { name } }: ServiceInstance, row?: DueRow): SpeculativeRun {
+    return new SpeculativeRun(undefined, (speculation) => {
+      if (this.settle({ _tag: "Due", name }, speculation) === undefined) return true
+      if (row !== undefined) this.enqueueRow(name, row)
+      return false
+    })
   }
 
   /** Whom the due work of a service has last had to wait for, since the previous call. */
@@ -154,12 +161,31 @@ export class Scheduler {
     if (job._tag === "Call") {
       const answer = job.transaction !== undefined || this.runner.hasTime() ? this.runner.call(job) : deferred
       if (answer !== waiting) this.late.push([name, answer])
-    } else {
-      const service = this.runner.instanceOf(job.name)
-      service?.dueWork.resume()
-      if (service !== undefined) this.runner.runDue(service)
-    }
+    } else this.resumeDueWork(job.name)
     this.woken = undefined
+  }
+
+  private resumeDueWork(name: string): void {
+    const { instanceOf, runDue, runRow } = this.runner
+    const service = instanceOf(name)
+    if (service !== undefined) {
+      service.dueWork.resume()
+      return runDue(service)
+    }
+    const found = findRow(name, instanceOf)
+    if (found !== undefined) runRow(found.service, found.row)
+  }
+
+  /** Of the rows that wait for the same locks, only the first gets a place. */
+  private enqueueRow(service: string, row: DueRow): void {
+    const { lockSet } = this.blockersOfDueWork.get(service) ?? violated("a due row waits without a blocker")
+    const { marks } = this.contested(bounded(lockSet))
+    const isOfRow = ({ job }: Waiter) => job._tag === "Due" && this.runner.instanceOf(job.name) === undefined
+    const others = this.transactions.waiters.all.filter(isOfRow)
+    if (others.length >= maxWaitingRows || others.some((other) => marks.isSubsetOf(other.lockSet.marks))) return
+    const name = nameOfRow(service, row)
+    this.waitIfLocked({ _tag: "Due", name }, lockSet)
+    this.blockersOfDueWork.delete(name)
   }
 
   private callWithin(
@@ -207,7 +233,7 @@ export class Scheduler {
     if (transactions.locks.conflictsOf(lockSet).length === 0) return undefined
     const earlier = transactions.waiters.find(job) ?? (this.woken?.name === nameOfJob(job) ? this.woken : undefined)
     const blockers = transactions.blockersOf({ lockSet, rank: this.rankOf(job, lockSet, earlier) })
-    // Most due rows have no place in the queue, and would never get a turn behind it. They keep no lock, so they may pass it.
+    // Due work keeps no lock, so it delays nobody by passing the queue. A row without a place would never get a turn behind it.
     const passesQueue = job._tag === "Due" && !transactions.followsOldRules
     const blocker = blockers.find((other) => !passesQueue || other instanceof OpenTransaction)
     if (blocker === undefined) return undefined

@@ -287,7 +287,7 @@ export class Agenda {
 
   // Rows.
 
-  private isDue({ row }: Chosen): boolean {
+  isDue({ row }: Pick<Chosen, "row">): boolean {
     const { dateMs, nowMs } = this.evaluator
     return row.atMs <= (row.index === "due" ? nowMs : dateMs ?? nowMs) && this.rows.has(row)
   }
@@ -303,7 +303,7 @@ export class Agenda {
       undefined
   }
 
-  private runnableOf(row: DueRow): Runnable {
+  runnableOf(row: DueRow): Runnable {
     const { actor, sender } = this.ownersOf(row)
     const call = this.callOf(row)
     const procedure = call && this.evaluator.services.get(call.service)?.service.procedures.get(call.procedure)

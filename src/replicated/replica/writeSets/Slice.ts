@@ -30,7 +30,7 @@ export type Plan =
 export interface Timed {
   readonly run: Run
   readonly runnable: Runnable
-  /** Whether a later batch can run it by itself. A deadline cannot wait, and nor can a call whose locks are free again. */
+  /** Whether a later batch can run it by itself. A deadline cannot wait, and nor can a call or a row whose locks are free again. */
   readonly canWait: boolean
   /** How long the batch had run before it. */
   readonly afterMs: number
@@ -62,6 +62,7 @@ export class Slice implements Pace {
   private running: Timed | undefined
   hadSlowRun = false
   private resumed = 0
+  private resumedRow: DueRow | undefined
   private readonly beganMs: number
   private lapMs: number
   /** The request and the rows that were chosen last. The rows of other services may come between a choice and its run. */
@@ -127,6 +128,14 @@ export class Slice implements Pace {
     return this.resumed++ === 0 || (!this.hadSlowRun && this.usedMs.calls < batchSliceMs)
   }
 
+  resumesRow(service: ServiceInstance, row: DueRow): boolean {
+    const agenda = this.with.agendas.of(service)
+    if (!agenda.isDue({ row }) || !this.resumes() || (this.resumedRow !== undefined && this.isFullOfRows)) return false
+    this.resumedRow = row
+    this.rows.set(service, agenda.runnableOf(row))
+    return true
+  }
+
   freeRows(): boolean {
     return this.with.agendas.freeRows()
   }
@@ -144,7 +153,8 @@ export class Slice implements Pace {
       (reason._tag === "Call"
         ? ofCall(reason.procedure, reason.call)
         : { procedure: where, actor: "", limitMs: defaultTimeLimitMs })
-    this.running = { run, runnable, canWait: chosen !== undefined, afterMs: this.lapMs - this.beganMs, ms: 0 }
+    const canWait = chosen !== undefined && !(reason._tag === "Row" && reason.row === this.resumedRow)
+    this.running = { run, runnable, canWait, afterMs: this.lapMs - this.beganMs, ms: 0 }
     this.runs.push(this.running)
   }
 
