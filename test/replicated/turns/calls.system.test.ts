@@ -278,3 +278,17 @@ it.effect("a long message takes effect, although quick calls keep running the sa
     const counts = yield* Effect.replicateEffect(Effect.delay(Grind({ ms: 0 }), 10), 40, { concurrency: 4 })
     expect(Math.max(...counts)).toBe(41)
   }).pipe(onCluster))
+
+it.effect("a long live query is rerun, although quick reads keep running the same procedure of its actor", () =>
+  Effect.gen(function* () {
+    const { Grind, Weigh } = (yield* Mill.client)("mixed")
+    const seen: Array<number> = []
+    yield* Grind({ ms: 0 })
+    yield* Effect.forkChild(
+      Stream.runForEach(Mill.live("mixed").Weigh({ ms: 900 }), (n) => Effect.sync(() => seen.push(n))),
+    )
+    yield* Effect.replicateEffect(Effect.forkChild(Effect.forever(Effect.delay(Weigh({ ms: 0 }), 10))), 4)
+    yield* Effect.delay(Grind({ ms: 0 }), "6 seconds")
+    yield* Effect.sleep("6 seconds")
+    expect(seen).toEqual([1, 2])
+  }).pipe(onCluster))
