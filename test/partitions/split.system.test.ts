@@ -44,8 +44,15 @@ const stored = Effect.gen(function* () {
 const freeze = Effect.fnUntraced(function* (key: string) {
   const account = yield* Account.client
   const slow = Effect.andThen(account(key).Add({ amount: 100 }), Effect.sleep("4 seconds"))
-  const transaction = yield* Effect.forkChild(Transaction.run(slow, { timeout: "20 seconds", retryFor: "2 minutes" }))
+  const options = { timeout: "20 seconds", retryFor: "2 minutes" } as const
+  // A split first waits for the transactions that are open. So this one begins while it waits for another.
+  const earlier = yield* Effect.forkChild(
+    Transaction.run(Effect.andThen(account("earlier").Add({ amount: 1 }), Effect.never), options),
+  )
   const splitting = yield* Effect.forkChild(split)
+  yield* Effect.repeat(report, { until: ({ problem }) => problem !== null, schedule: Schedule.spaced("100 millis") })
+  const transaction = yield* Effect.forkChild(Transaction.run(slow, options))
+  yield* Effect.delay(Fiber.interrupt(earlier), 100)
   yield* reaches("frozen")
   return Effect.andThen(Fiber.join(transaction), Fiber.join(splitting))
 })
