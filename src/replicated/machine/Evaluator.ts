@@ -104,7 +104,7 @@ export interface Pace {
   resumes(): boolean
   /** Called right before an outermost handler runs. */
   begin(run: Run): void
-  /** The same for a due row, which otherwise waits for its turn. */
+  /** Whether a due row whose locks are free again may run in this batch. If not, it waits for its turn. */
   resumesRow?(service: ServiceInstance, row: DueRow): boolean
   /** Called when locks were freed. Returns whether any due row has waited for them. */
   freeRows?(): boolean
