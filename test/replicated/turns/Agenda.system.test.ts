@@ -201,3 +201,9 @@ it.effect.each([1, 2, 3])(
       }
     }).pipe(on(InTurns)),
 )
+
+it.effect("the calls of a service without owners do not wait for one stopped row after the other", () =>
+  Effect.gen(function* () {
+    const { ofCalls } = yield* beside(many(30, (at) => chore("bad", `${at}`, -1, { dueMs: 50 })), 25_000)
+    expect(Math.max(...ofCalls)).toBeLessThan(6500)
+  }).pipe(on(Plain)))

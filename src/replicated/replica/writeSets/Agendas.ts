@@ -21,24 +21,28 @@ export interface Located extends Chosen {
 /** The longest that calls wait for the rows of their service, by the service's time. */
 const maxWaitMs = 1000
 
+/** The services without owners that have rows left, and until when their calls wait for those. It outlasts a stopped evaluator. */
+export type AwaitedUntil = Map<string, number>
+
 export class Agendas {
   private readonly agendas = new Map<ServiceInstance, Agenda>()
   /** The services that are behind. The one that has waited longest for a row comes first. */
   private readonly behind = new Set<ServiceInstance>()
-  /** The services without owners that have rows left, and until when their calls wait for those. */
-  private readonly awaitedUntilMs = new Map<ServiceInstance, number>()
+  private readonly awaitedUntilMs: AwaitedUntil
   private readonly evaluator: LeaderEvaluator
   private readonly turns: Turns
   private readonly wake: () => void
 
   /** `wake` is called when rows that had stood aside can go on. */
-  constructor(evaluator: LeaderEvaluator, turns: Turns, wake: () => void) {
+  constructor(evaluator: LeaderEvaluator, turns: Turns, wake: () => void, awaitedUntilMs: AwaitedUntil) {
+    this.awaitedUntilMs = awaitedUntilMs
     this.evaluator = evaluator
     this.turns = turns
     this.wake = wake
     // An earlier leader may have left rows before one that it has skipped.
     for (const service of evaluator.services.values()) {
       if (service.dueWork.rows.skipped !== undefined) this.of(service).settle(false)
+      if (!this.isOverdue(service)) awaitedUntilMs.delete(service.service.name)
     }
   }
 
@@ -74,15 +78,15 @@ export class Agendas {
     const { awaitedUntilMs, evaluator } = this
     if (awaitedUntilMs.size === 0 || entry._tag !== "Call" || !evaluator.services.has(entry.service)) return false
     return evaluator.reachOf(entry.service).some((service) => {
-      const untilMs = awaitedUntilMs.get(service)
+      const untilMs = awaitedUntilMs.get(service.service.name)
       return untilMs !== undefined && evaluator.nowMs < untilMs && this.isOverdue(service)
     })
   }
 
   /** Notes that a batch runs no further row of a service for now. */
   left(service: ServiceInstance): void {
-    if (this.awaitedUntilMs.has(service) || this.of(service).hasOwners || !this.isOverdue(service)) return
-    this.awaitedUntilMs.set(service, this.evaluator.nowMs + maxWaitMs)
+    if (this.awaitedUntilMs.has(service.service.name) || this.of(service).hasOwners || !this.isOverdue(service)) return
+    this.awaitedUntilMs.set(service.service.name, this.evaluator.nowMs + maxWaitMs)
   }
 
   /** Takes back the rows whose locks are free again. Returns whether there are any. */
@@ -103,8 +107,8 @@ export class Agendas {
       agenda.settle(cut.has(service) || handledRows >= maxDueRowsPerBatch)
       if (handledRows > 0 || !agenda.isBehind) this.behind.delete(service)
       if (agenda.isBehind) this.behind.add(service)
-      if (!this.isOverdue(service)) this.awaitedUntilMs.delete(service)
-      else if (handledRows >= maxDueRowsPerBatch) this.awaitedUntilMs.set(service, -Infinity)
+      if (!this.isOverdue(service)) this.awaitedUntilMs.delete(service.service.name)
+      else if (handledRows >= maxDueRowsPerBatch) this.awaitedUntilMs.set(service.service.name, -Infinity)
     }
   }
 

@@ -16,12 +16,12 @@ import { withWriteSets } from "../../machine/ClusterVersion.ts"
 import type { IsCommon, Suspect, Upkeep } from "../../machine/deploy/Upkeep.ts"
 import type { Evaluation } from "../../machine/Evaluator.ts"
 import type { LeaderEvaluator } from "../../machine/LeaderEvaluator.ts"
-import type { WriteSet } from "../../machine/WriteSet.ts"
+import type { LongRun, WriteSet } from "../../machine/WriteSet.ts"
 import type { Core } from "../core.ts"
 import { outcomeOf, type RequestQueue, type Unanswered, unavailable, unknown } from "../RequestQueue.ts"
 import { nameOfRun } from "../turns/Overruns.ts"
 import { restMs, sliceMs } from "../turns/Turns.ts"
-import { Agendas } from "./Agendas.ts"
+import { Agendas, type AwaitedUntil } from "./Agendas.ts"
 import { HeldAnswers, type Proposal } from "./HeldAnswers.ts"
 import { type Plan, Slice } from "./Slice.ts"
 import { TimeLimits } from "./TimeLimits.ts"
@@ -73,6 +73,7 @@ export class Leader {
   /** Whether the latest batch has run no due row. If any are due, they wait for a turn. */
   private hasRunNoRows = false
   private cancelTick: (() => void) | undefined
+  private readonly awaitedUntilMs: AwaitedUntil = new Map()
   private isThrottled = false
   private weighsAllUntilMs = -Infinity
   private partLength = knobs.writeSetPartLength
@@ -232,7 +233,7 @@ export class Leader {
       if (head.origin === origin) return
       // If no result comes, the run may have ended its node. Only a brief try shows whether it fills the heap.
       if (holdMs !== undefined) this.pause(holdMs, () => turns.costs.clear())
-      if (longRun !== undefined && hasReplayed()) turns.hear(longRun)
+      if (longRun !== undefined && hasReplayed()) this.hear(longRun)
       return
     }
     this.resume()
@@ -244,6 +245,14 @@ export class Leader {
     limits.hold = { limitMs: holdMs - marginMs, isGranted: true }
     // The answers that have just been released must leave first.
     this.pause(restMs)
+  }
+
+  private hear(run: LongRun): void {
+    const { machine, turns } = this.with
+    turns.hear(run)
+    // The calls of its service have waited long enough for due rows.
+    const service = machine.services.keys().find((name) => run.procedure.startsWith(`${name}.onDue`))
+    if (service !== undefined && run.culprit !== undefined) this.awaitedUntilMs.set(service, -Infinity)
   }
 
   /** Notes that another batch has counted. The write sets under way have lost their predecessor, so their calls run again. */
@@ -301,7 +310,9 @@ export class Leader {
     this.dropEvaluator()
     const evaluator = machine.fork({ isDeploying, overrunOf: (run) => turns.overruns.defectOf(run, nameOfRun) })
     if (earlierUpkeep !== undefined) evaluator.upkeep.continueFrom(earlierUpkeep)
-    this.proposeNext(this.working = { evaluator, agendas: new Agendas(evaluator, turns, this.wake) })
+    this.proposeNext(
+      this.working = { evaluator, agendas: new Agendas(evaluator, turns, this.wake, this.awaitedUntilMs) },
+    )
   }
 
   /** Goes on with a new evaluator, once nothing is under way. */
