@@ -252,3 +252,12 @@ it("writes no key for older members into a log of commands, where they would not
   wallet.charge(withRole[1]("ann"))
   expect(wallet.asBefore.hasKey(plain[1]("ann"))).toBe(false)
 })
+
+it("a deploy that makes a struct of a plain caller refuses a repeat, also on its way back", () => {
+  const [[after, is], wallet] = [withRole, new Wallet({ Caller: Text })]
+  expect(wallet.charge({ Caller: "ann" })).toBe(1)
+  wallet.deploy(after)
+  expect([wallet.charge(is("ann")), wallet.charge(is("bob"))]).toEqual(["CallerChanged", 2])
+  wallet.deploy({ Caller: Text })
+  expect(["ann", "bob", "cy"].map((Caller) => wallet.charge({ Caller }))).toEqual([1, "CallerChanged", 3])
+})

@@ -66,6 +66,15 @@ export const compare = (earlier: Caller, now: OwnCaller): "same" | "other" | "un
   return areEqual(before, earlier.values) || areEqual(after, now.values) ? "same" : "unsure"
 }
 
+const primitivesOf = (json: Schema.Json): ReadonlyArray<Schema.Json> =>
+  typeof json === "object" && json !== null ? Object.values(json).flatMap(primitivesOf) : [json]
+
+/** Whether one caller has all values of the other, in whichever fields. */
+export const areNested = (earlier: Caller, now: Caller): boolean => {
+  const [before, after] = [new Set(primitivesOf(earlier.values)), new Set(primitivesOf(now.values))]
+  return before.isSubsetOf(after) || after.isSubsetOf(before)
+}
+
 // ---------------------------------------------------------------------------------------------------------------------
 // Sorts the callers of one form, so that a caller of any version finds the few among them that may be the same.
 

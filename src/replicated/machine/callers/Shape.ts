@@ -112,6 +112,16 @@ const isObject = (value: Schema.Json | undefined): value is Schema.JsonObject =>
 const own = <A>(record: { readonly [name: string]: A }, name: string): A | undefined =>
   Object.hasOwn(record, name) ? record[name] : undefined
 
+/** Whether some field counts as a whole in one shape, and has parts in the other. */
+export const differInDepth = (a: Shape, b: Shape): boolean => {
+  if (a === null || b === null) return a !== b
+  if (!("fields" in a && "fields" in b)) return false
+  return Record.some(a.fields, (inner, name) => {
+    const other = own(b.fields, name)
+    return other !== undefined && differInDepth(inner, other)
+  })
+}
+
 /** The struct that describes a value. Of a union, it is the member with the value's tags and most of its fields. */
 const structFor = (value: Schema.JsonObject, shape: Shape): Struct | undefined => {
   if (shape === null || "each" in shape) return undefined

@@ -16,6 +16,7 @@ import { callerIn, ownerOf } from "../Sessions.ts"
 import { StoredState } from "../StoredState.ts"
 import * as Form from "./Form.ts"
 import { findGuess } from "./guesses.ts"
+import { differInDepth } from "./Shape.ts"
 
 type Machine = Pick<MachineState, "idempotencyCache" | "nowMs" | "services" | "sessions">
 
@@ -54,6 +55,18 @@ const underForm = (machine: Machine, shared: string, text: string, now: Form.Own
   return byId === "too many" ? undefined : byId
 }
 
+/** If a deploy has put a plain value into a struct, nothing says which field it has become. */
+const atOtherDepth = (
+  { idempotencyCache, nowMs }: Machine,
+  shared: string,
+  text: string,
+  now: Form.OwnCaller,
+): Found => {
+  if (!differInDepth(Form.parse(text).all, now.form.all)) return undefined
+  const all = Iterator.from(idempotencyCache.callersOf(shared, text, "", nowMs))
+  return all.some(({ caller }, at) => at === maxComparedCallers || Form.areNested(caller, now)) ? "unsure" : undefined
+}
+
 /** Looks among the answers that an older version of Synod has remembered. They say nothing of their callers. */
 const amongUnknown = ({ idempotencyCache, nowMs }: Machine, call: Call, at: number, now: Form.OwnCaller): Found => {
   const names = call[naming]
@@ -70,7 +83,9 @@ const findEarlier = (machine: Machine, call: Call, key: Key, at: number): Found 
   const { form, shared, values } = key.caller
   const now = { values, form: Form.parse(form) }
   for (const other of idempotencyCache.formsOf(shared)) {
-    const found = other === form ? undefined : underForm(machine, shared, other, now)
+    const found = other === form
+      ? undefined
+      : underForm(machine, shared, other, now) ?? atOtherDepth(machine, shared, other, now)
     if (found !== undefined) return found
   }
   return amongUnknown(machine, call, at, now)
