@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Array, Deferred, Effect, Fiber, Random, type Schema, type Scope } from "effect"
+import { Array, Clock, Deferred, Effect, Fiber, Random, type Schema, type Scope } from "effect"
 import type { NodeId } from "../../../model/NodeId.ts"
 import {
   LeaderChanged,
@@ -153,12 +153,31 @@ const work = (operator: Operator, software: Software, knowsCluster = () => true)
   })
 }
 
+/** A restart may use the store a thousand times. Without a limit, a node would then spend its whole day on restarts. */
+const maxRowFailuresPerSecond = 10
+
+/** Draws whether a use of one node's store fails. */
+const drawRowFailures = (chance: number, dice: Dice, clock: Clock.Clock): () => boolean => {
+  let latest = { second: 0, failures: 0 }
+  return () => {
+    if (!dice.isDrawn(chance)) return false
+    const second = Math.floor(clock.currentTimeMillisUnsafe() / 1000)
+    latest = { second, failures: second === latest.second ? latest.failures + 1 : 1 }
+    return latest.failures <= maxRowFailuresPerSecond
+  }
+}
+
 /** A node whose store has failed must stop, and tell no client anything wrong. Without files, rows travel in parts. */
-const failRows = ({ config: { rowFailures = 0 }, deployment: { site }, faultsEnded }: Operator, dice: Dice): void => {
+const failRows = (
+  { config: { rowFailures = 0 }, deployment: { site }, faultsEnded }: Operator,
+  dice: Dice,
+  clock: Clock.Clock,
+): void => {
   if (rowFailures === 0) return
   for (const node of site.nodes) {
+    const fails = drawRowFailures(rowFailures, dice, clock)
     site.hardware(node).disk.rowFaults = (access) =>
-      access === "stage" ? dice.isDrawn(0.5) : !Deferred.isDoneUnsafe(faultsEnded) && dice.isDrawn(rowFailures)
+      access === "stage" ? dice.isDrawn(0.5) : !Deferred.isDoneUnsafe(faultsEnded) && fails()
   }
 }
 
@@ -219,7 +238,7 @@ export const start = Effect.fnUntraced(function* (
   const founding = yield* Effect.forkScoped(found(operator))
   const setUp = yield* Effect.cached(Effect.andThen(Fiber.join(founding), grow(operator, initial)))
   if (config.founding === "calm") yield* setUp
-  failRows(operator, dice)
+  failRows(operator, dice, yield* Clock.Clock)
   const front = config.balancer ? behindBalancer(deployment, config.balancer === "hides the nodes", dice) : deployment
   const load = loadOf(config.clientLinks ? yield* overLinks(operator, config.clientLinks) : front)
   const doRoutesChange = config.balancer !== undefined || config.accident?.kind === "moved member"
