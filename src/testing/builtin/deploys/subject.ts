@@ -15,7 +15,7 @@ import { type Link, type Part, toPart } from "../../../replicated/machine/Chain.
 import type { LeaderEvaluator, Policy } from "../../../replicated/machine/LeaderEvaluator.ts"
 import { StateMachine } from "../../../replicated/machine/StateMachine.ts"
 import { isFields, isRows } from "../../../replicated/machine/stored/Stored.ts"
-import { between, bySize, IsSmallDay, oneOf } from "../../campaign/chance.ts"
+import { between, bySize, oneOf } from "../../campaign/chance.ts"
 import { ignoringUndeclared, logFaultSituations, serviceClaims } from "../../campaign/claims.ts"
 import {
   type DeploymentConfig,
@@ -190,7 +190,7 @@ const drawConfig: (protocol: LogProtocol) => Effect.Effect<RolloutConfig> = Effe
     mishaps: yield* oneOf(0, 0.03, 0.1, 0.25),
     deployEveryMs: yield* bySize(oneOf(3000, 6000, 12_000), oneOf(700, 1500, 3000)),
     maxLength: stock === small ? yield* oneOf(null, null, 500) : null,
-    ...(yield* IsSmallDay) && { transactions: yield* oneOf(0, 0.2, 0.6) },
+    transactions: yield* bySize(oneOf(0, 0, 0.2), oneOf(0, 0.2, 0.6)),
   }
 })
 
