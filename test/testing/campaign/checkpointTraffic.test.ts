@@ -19,6 +19,7 @@ it.each([[1, false], [5, true]])(
       send({ from, to, message })
       traffic.observe({ _tag: "Sent", from, to, message } as TraceEvent)
     }
+    expect(traffic.excessOfData(2) !== undefined, "before they are installed").toBe(isTooOften)
     const end = Slot.Slot.make(9)
     traffic.observe({ _tag: "Emitted", self: to, event: Snapshotted({ first: end, end, parts: [] }) } as TraceEvent)
     expect(traffic.excessOfData(2) !== undefined).toBe(isTooOften)

@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { Effect, Predicate, Schema } from "effect"
+import { Effect, Number, Predicate, Schema } from "effect"
 import type { NodeId } from "../../../model/NodeId.ts"
 import { Offer } from "../../../model/RowStore.ts"
 import * as Signed from "../../../model/Signed.ts"
@@ -54,10 +54,13 @@ export class Traffic implements Watcher {
   readonly #starting = new Set<NodeId>()
   /** The size of the checkpoint that each node was last offered. It learns those rows along with a snapshot's parts. */
   readonly #offered = new Map<NodeId, number>()
+  /** The same, until the node has installed it. A transfer may still be under way when the traffic is judged. */
+  readonly #awaited = new Map<NodeId, number>()
 
   /** Begins to count, from zero. */
   begin(): void {
     this.#count = { all: 0, data: 0, learned: 0 }
+    this.#awaited.clear()
   }
 
   /** Wraps a network so that its datagrams are counted. */
@@ -80,12 +83,16 @@ export class Traffic implements Watcher {
     if (traced._tag === "Received" && traced.from.node !== traced.to.node) this.#starting.delete(traced.to.node)
     if (traced._tag === "Sent") {
       const bytes = offeredIn(traced.message)
-      if (bytes !== undefined) this.#offered.set(traced.to.node, bytes)
+      if (bytes === undefined) return
+      this.#offered.set(traced.to.node, bytes)
+      this.#awaited.set(traced.to.node, bytes)
     }
     if (traced._tag !== "Emitted") return
     const { event, self: { node } } = traced
     if (is(Decided, event)) this.#learn(node, event.slot + 1, event.commands)
-    else if (is(Snapshotted, event)) this.#learn(node, event.end, event.parts, this.#offered.get(node))
+    if (!is(Snapshotted, event)) return
+    this.#awaited.delete(node)
+    this.#learn(node, event.end, event.parts, this.#offered.get(node))
   }
 
   loaded(node: NodeId, found: Contents): void {
@@ -95,7 +102,8 @@ export class Traffic implements Watcher {
   /** The violation, if this many nodes have sent more data than catching up explains. */
   excessOfData(nodes: number): string | undefined {
     const { data, learned } = this.#counted()
-    if (data <= maxRepeats * learned + nodes * slackBytes) return undefined
+    const awaited = Number.sumAll(this.#awaited.values())
+    if (data <= maxRepeats * (learned + awaited) + nodes * slackBytes) return undefined
     return `after the faults had ended, the nodes sent each other ${data} bytes of data to learn ${learned}`
   }
 
