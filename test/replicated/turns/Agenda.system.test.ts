@@ -207,3 +207,13 @@ it.effect("the calls of a service without owners do not wait for one stopped row
     const { ofCalls } = yield* beside(many(30, (at) => chore("bad", `${at}`, -1, { dueMs: 50 })), 25_000)
     expect(Math.max(...ofCalls)).toBeLessThan(6500)
   }).pipe(on(Plain)))
+
+it.effect("of many endless rows, one more gets its time limit less and less often", () =>
+  Effect.gen(function* () {
+    yield* (yield* Plain.client).Add({ chores: many(10, (at) => chore(`bad ${at}`, `${at}`, -1)) })
+    const { Long } = yield* Plain.client
+    yield* Effect.sleep("30 seconds")
+    const waits = yield* Effect.replicateEffect(Effect.delay(Effect.timed(Long()), "2 seconds"), 140)
+    // A node that takes the lead does not know which rows were stopped before.
+    expect(waits.filter(([took]) => Duration.toMillis(took) > 2500).length).toBeLessThanOrEqual(2)
+  }).pipe(on(Plain)))

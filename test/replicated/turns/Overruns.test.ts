@@ -30,7 +30,7 @@ it("after two overruns, only actors for which the procedure has ended keep its t
   expect(overruns.allowedMs({ ...run("ann"), allowance: "full" })).toBe(5000)
 })
 
-it("overruns of messages do not shorten calls, and those of their retries shorten only retries, for a minute", () => {
+it("overruns of messages do not shorten calls, and those of their retries shorten only retries, ever longer", () => {
   const { clock, overruns } = setUp()
   const call = run("new")
   const row = { ...call, isDue: true }
@@ -38,8 +38,10 @@ it("overruns of messages do not shorten calls, and those of their retries shorte
   const allowed = () => [call, row, retry].map((one) => overruns.allowedMs(one))
   for (const actor of ["ann", "bob"]) overruns.add(row, actor)
   expect(allowed()).toEqual([5000, 250, 250])
-  for (const actor of ["cy", "dee", "eve"]) {
-    clock.nowMs += 60_000
+  for (const [actor, minutes] of Object.entries({ cy: 1, dee: 5, eve: 10 })) {
+    clock.nowMs += minutes * 60_000 - 1
+    expect(overruns.allowedMs(retry)).toBe(250)
+    clock.nowMs++
     expect(allowed()).toEqual([5000, 5000, 5000])
     overruns.add(retry, actor)
     expect(allowed()).toEqual([5000, 5000, 250])

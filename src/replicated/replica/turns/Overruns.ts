@@ -6,7 +6,7 @@
  * - After a second overrun, the procedure is on probation for all actors that have not yet shown that it ends for them.
  *   Calls, due rows and their retries count separately, so an old burst of endless messages does not stop new work.
  *
- * A probation ends by itself. An actor's next one lasts twice as long.
+ * A probation ends by itself. For an actor and for retries, the next one lasts twice as long.
  *
  * A run that fills the heap quickly gets only the time that the heap allows, and overruns if it has not ended by then.
  *
@@ -33,8 +33,12 @@ export const shortMs = 50
 
 const quarantineMs = 60_000
 
-/** How long the first probation lasts, of an actor and of a procedure. */
-const probationMs = { ofActor: 300_000, ofProcedure: 60_000 }
+/** How long a probation lasts after so many earlier overruns. */
+const probationMs = {
+  ofActor: (earlier: number): number => 300_000 * 2 ** earlier,
+  ofProcedure: (earlier: number): number => earlier > 0 ? 60_000 : 0,
+  ofRetries: (earlier: number): number => 300_000 * 2 ** earlier,
+}
 
 /** The longest probation. Overruns are forgotten when none has followed for so long after it. */
 const maxProbationMs = 3_600_000
@@ -168,18 +172,20 @@ export class Overruns {
     const name = `${run.procedure} ${culprit}`
     const group = groupOf(run)
     if (run.isDue) this.noteSender(run)
-    const { ofActor, ofProcedure } = probationMs
-    this.ofActors.set(name, this.after(this.ofActors.get(name), (earlier) => ofActor * 2 ** earlier))
-    this.ofGroups.set(
-      group,
-      this.after(this.ofGroups.get(group), (earlier) => earlier > 0 || run.isRetry ? ofProcedure : 0),
-    )
+    const { ofActor, ofProcedure, ofRetries } = probationMs
+    this.ofActors.set(name, this.after(this.ofActors.get(name), ofActor))
+    this.ofGroups.set(group, this.after(this.ofGroups.get(group), run.isRetry ? ofRetries : ofProcedure))
   }
 
   /** Has the run with this name die at once. */
   quarantine(name: string, defect: Overrun): void {
     this.quarantinesEndMs = this.nowMs() + quarantineMs
     this.quarantined.set(name, { defect, untilMs: this.quarantinesEndMs })
+  }
+
+  /** Whether a run has ever been in quarantine, as far as this node remembers. */
+  wasStopped<A>(run: A, nameOf: (run: A) => string): boolean {
+    return !this.quarantined.isEmpty && this.quarantined.get(nameOf(run)) !== undefined
   }
 
   /** The defect with which a run dies at once, if it is in quarantine. Its name is computed only if any run is. */

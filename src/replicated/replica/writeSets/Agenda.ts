@@ -298,10 +298,11 @@ export class Agenda {
 
   /** A row in quarantine is quick, since its handler does not run. */
   private isSlow({ row, runnable }: Chosen): boolean {
-    if (!this.turns.isSlow(runnable)) return false
-    return this.turns.overruns.defectOf({ where: this.whereOf(row), reason: { _tag: "Row", row } }, nameOfRun) ===
-      undefined
+    return this.turns.isSlow(runnable) && this.turns.overruns.defectOf(row, this.nameOf) === undefined
   }
+
+  private readonly nameOf = (row: DueRow): string =>
+    nameOfRun({ where: this.whereOf(row), reason: { _tag: "Row", row } })
 
   runnableOf(row: DueRow): Runnable {
     const { actor, sender } = this.ownersOf(row)
@@ -313,7 +314,7 @@ export class Agenda {
       sender,
       cohort: row.atMs,
       isDue: true,
-      isRetry: call?.isRetry,
+      isRetry: call === undefined ? this.turns.overruns.wasStopped(row, this.nameOf) : call.isRetry,
       limitMs: procedure?.timeLimitMs ?? defaultTimeLimitMs,
       allowance: call?.allowance,
     }
