@@ -19,6 +19,7 @@ import type { Accepted } from "./payloads.ts"
 import { Backlog, type Item } from "./turns/Backlog.ts"
 import type { LongReads } from "./turns/LongReads.ts"
 import { culpritOf, defectAfter, lateMs } from "./turns/Overruns.ts"
+import { shortTryMs } from "./turns/ShortTries.ts"
 import { sliceMs } from "./turns/Turns.ts"
 
 /** A query that has passed its checks. */
@@ -123,7 +124,8 @@ export class Queries {
 
   /** Runs a query at once, with a time limit of its own. Returns `undefined` if it has turned out to be long, and must wait. */
   now(job: Job): Reading | undefined {
-    return this.within(job, this.with.longReads.limitOf(job.runnable))
+    const { longReads, turns: { shortTries } } = this.with
+    return shortTries.isNeeded(job.runnable) ? this.shortTry(job) : this.within(job, longReads.limitOf(job.runnable))
   }
 
   /** Runs quick queries at once, until this time has passed. Returns the readings of the first ones; none if the first is slow. */
@@ -171,18 +173,32 @@ export class Queries {
     readings.forEach((reading, at) => jobs[at]?.then(reading))
   }
 
-  private within(job: Job, limitMs: number, mayTryAgain = true): Reading | undefined {
+  /** Gives no reading if the query was stopped. */
+  private attempt(job: Job, limitMs: number): { readonly reading: Reading | undefined; readonly ms: number } {
     const { longReads, timers: { within }, turns } = this.with
     const beginMs = turns.nowMs()
     const read = () => this.read(job.query, job.awaited)
     const reading = within === undefined || limitMs === Infinity ? read() : Option.getOrUndefined(within(limitMs, read))
     const ms = turns.nowMs() - beginMs
-    this.ran(job, reading === undefined ? limitMs : ms, reading !== undefined)
-    if (reading !== undefined) {
+    if (reading === undefined) job.query = decodedAgain(job.query)
+    else {
+      this.ran(job, ms, true)
       longReads.ended(job.runnable, ms)
-      return reading
     }
-    job.query = decodedAgain(job.query)
+    return { reading, ms }
+  }
+
+  private shortTry(job: Job): Reading | undefined {
+    const { reading } = this.attempt(job, Math.min(shortTryMs, job.runnable.limitMs))
+    if (reading === undefined) this.with.turns.shortTries.fail(job.runnable)
+    return reading
+  }
+
+  private within(job: Job, limitMs: number, mayTryAgain = true): Reading | undefined {
+    const { turns } = this.with
+    const { ms, reading } = this.attempt(job, limitMs)
+    if (reading !== undefined) return reading
+    this.ran(job, limitMs, false)
     const ofMemory = turns.overruns.noteGrowth(job.runnable, limitMs, this.with.timers.heapGrowth?.())
     if (ofMemory !== undefined) return this.stopped(job, limitMs, ofMemory)
     if (limitMs < turns.overruns.allowedMs(job.runnable)) return undefined

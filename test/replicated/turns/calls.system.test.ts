@@ -292,3 +292,20 @@ it.effect("a long live query is rerun, although quick reads keep running the sam
     yield* Effect.sleep("6 seconds")
     expect(seen).toEqual([1, 2])
   }).pipe(onCluster))
+
+it.effect.each(["Grind", "Weigh", "Later"] as const)(
+  "if 20 actors turn slow together, a healthy one among them does not wait for a run of each: %s",
+  (procedure) =>
+    Effect.gen(function* () {
+      const at = yield* Mill.client
+      const others = (ms: number) =>
+        Effect.forEach(Array(20).keys(), (n) => at(`${n}`)[procedure]({ ms }), { concurrency: "unbounded" })
+      const healthy = Effect.fnUntraced(function* (sacks: number) {
+        yield* at("healthy")[procedure]({ ms: 0 })
+        while (procedure === "Later" && (yield* at("healthy").Weigh({ ms: 0 })) < sacks) yield* Effect.sleep(10)
+      })
+      yield* Effect.all([others(0), healthy(1), Effect.sleep("1 second")])
+      const [, [took]] = yield* Effect.all([others(200), Effect.timed(healthy(2))], { concurrency: 2 })
+      expect(Duration.toMillis(took)).toBeLessThan(2000)
+    }).pipe(onCluster),
+)

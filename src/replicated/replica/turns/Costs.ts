@@ -48,9 +48,15 @@ class Trend {
   }
 
   of(run: Named): number {
-    const { length, ofAll, ofSources } = this
+    const { length, ofAll } = this
     const allMs = ofAll.length > length ? Math.min(...ofAll) : 0
-    let ms = allMs >= slowMs ? allMs : 0
+    return Math.max(allMs >= slowMs ? allMs : 0, this.ofBurst(run))
+  }
+
+  /** What the runs from its own sources say. */
+  ofBurst(run: Named): number {
+    const { length, ofSources } = this
+    let ms = 0
     if (ofSources.isEmpty) return ms
     for (const source of sourcesOf(run)) {
       const streak = ofSources.get(source)
@@ -149,6 +155,13 @@ export class Costs {
   /** Whether this very actor has been slow, and not just others like it. */
   isKnownSlow({ actor, procedure }: Named): boolean {
     return this.procedures.get(procedure)?.slowActors.get(actor) !== undefined
+  }
+
+  /** Whether this actor is new here, and has come in a slow burst. */
+  isNewInBurst(run: Named): boolean {
+    const known = this.procedures.get(run.procedure)
+    if (known === undefined || known.ofActor(run.actor) !== undefined) return false
+    return known.trendsOf(run).ofNew.ofBurst(run) >= slowMs
   }
 
   /** Whether a recent run of this procedure for this actor has ended by itself. */

@@ -57,9 +57,10 @@ export class LongReads {
 
   /** Whether a slow read must wait for a notice. Asks for its own if it needs one. */
   mustWait(runnable: Runnable): boolean {
-    const { costs, overruns } = this.with.turns
+    const { costs, overruns, shortTries } = this.with.turns
     const state = this.stateOf(runnable)
     if (state !== undefined) return state !== "here"
+    if (shortTries.isNeeded(runnable)) return false
     const isLong = costs.wasStoppedAfter(runnable) >= briefMs || costs.of(runnable) >= unannouncedMs.maximum
     if (!isLong || this.limitOf(runnable) === overruns.allowedMs(runnable)) return false
     this.ask(runnable)

@@ -17,6 +17,7 @@ import type { LongRun } from "../../machine/WriteSet.ts"
 import { Costs, type Named, slowMs } from "./Costs.ts"
 import { FairQueue } from "./FairQueue.ts"
 import { briefMs, Overruns } from "./Overruns.ts"
+import { ShortTries, shortTryMs } from "./ShortTries.ts"
 
 /** How long a class runs before the others have a turn. */
 export const sliceMs = 10
@@ -108,6 +109,7 @@ class Account {
 /** The scheduler of one replica. */
 export class Turns {
   readonly costs: Costs = new Costs()
+  readonly shortTries: ShortTries = new ShortTries(this.costs)
   readonly overruns: Overruns
   /** The clock of its timers. */
   readonly nowMs: () => number
@@ -115,8 +117,8 @@ export class Turns {
   isAwaitingLog: () => boolean = () => false
   private readonly accounts = Record.map(shares, (terms) => new Account(terms))
   private readonly tickets = new FairQueue<Ticket>({
-    procedureOf: ({ runnable }) => runnable.procedure,
-    costOf: ({ runnable }) => this.costs.of(runnable),
+    procedureOf: ({ runnable }) => this.shortTries.isNeeded(runnable) ? "short tries" : runnable.procedure,
+    costOf: ({ runnable }) => this.turnMsOf(runnable),
   })
   /** The latest slow run, and how long all have taken together. */
   private slow = { endMs: -Infinity, ms: 0, totalMs: 0 }
@@ -188,12 +190,14 @@ export class Turns {
 
   /** Whether a run needs a turn of its own. One on probation does, because its time limit is shorter than that of a slice. */
   isSlow(runnable: Runnable): boolean {
-    return this.costs.of(runnable) >= slowMs || this.overruns.allowedMs(runnable) < runnable.limitMs
+    return this.costs.of(runnable) >= slowMs || this.overruns.allowedMs(runnable) < runnable.limitMs ||
+      this.shortTries.hasFailed(runnable)
   }
 
   /** Notes a run that has just ended by itself, or was stopped. Call it outside any time limit. */
   ran(runnable: Named, ms: number, hasEnded = true): void {
     this.costs.note(runnable, ms, hasEnded)
+    this.shortTries.ran(runnable)
     if (ms >= slowMs) this.slow = { endMs: this.nowMs(), ms, totalMs: this.slow.totalMs + ms }
   }
 
@@ -249,8 +253,14 @@ export class Turns {
    */
   private laneOf(runnable: Runnable): string {
     const { actor, cohort, isDue, sender } = runnable
+    if (this.shortTries.isNeeded(runnable)) return `short tries of ${sender ?? cohort}`
     if (sender !== undefined) return `from ${sender}`
     return this.costs.isKnownSlow(runnable) ? actor : `${isDue ? "due" : cohort} after ${this.slow.endMs}`
+  }
+
+  /** How long the next turn of a run is expected to take. */
+  private turnMsOf(runnable: Runnable): number {
+    return this.shortTries.isNeeded(runnable) ? shortTryMs : this.costs.of(runnable)
   }
 
   private waitMs(account: Account): number {
@@ -296,7 +306,7 @@ export class Turns {
   /** When the turn of a slow run may begin, unless more quick work comes first. */
   private beginMs(runnable: Runnable): number {
     const { endMs, ms } = this.slow
-    const ownMs = Math.min(this.costs.of(runnable), this.overruns.allowedMs(runnable))
+    const ownMs = Math.min(this.turnMsOf(runnable), this.overruns.allowedMs(runnable))
     const quietAtMs = Math.max(endMs, this.activeMs(this.nowMs())) + Number.clamp(ms / 8, quietMs)
     const settledMs = ms < deposingMs ? endMs : endMs + searchMs
     return Math.max(this.turnEndsMs, settledMs, Math.min(endMs + Math.max(ownMs, Math.min(ms, briefMs)), quietAtMs))

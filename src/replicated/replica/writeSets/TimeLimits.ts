@@ -21,6 +21,7 @@ import { maxOverruns } from "../limits.ts"
 import { Recent } from "../Recent.ts"
 import { slowMs } from "../turns/Costs.ts"
 import { briefMs, culpritOf, defectAfter, lateMs, nameOfRun, overrun, reportOf } from "../turns/Overruns.ts"
+import { shortTryMs } from "../turns/ShortTries.ts"
 import { sliceMs } from "../turns/Turns.ts"
 import type { Plan, Slice, Timed } from "./Slice.ts"
 
@@ -73,7 +74,8 @@ export class TimeLimits {
   holdFor(slow: Runnable | undefined): number | undefined {
     const { hold, with: { turns } } = this
     if (hold?.isGranted === false) return hold.limitMs
-    if (slow === undefined || (turns.costs.of(slow) < longMs && !this.knownLong.get(nameOf(slow)))) return undefined
+    if (slow === undefined || this.isShortTry(slow)) return undefined
+    if (turns.costs.of(slow) < longMs && !this.knownLong.get(nameOf(slow))) return undefined
     const limitMs = this.allowedMs(slow) + slackMs
     return limitMs > Math.max(briefMs + slackMs, hold?.limitMs ?? 0) ? limitMs : undefined
   }
@@ -106,7 +108,9 @@ export class TimeLimits {
     const evaluation = within === undefined ? exempt(run) : Option.getOrUndefined(within(limitMs, run))
     if (evaluation === undefined) {
       evaluator.discard()
-      return this.stopped(slice, limitMs)
+      if (plan._tag === "Quick" || !this.isShortTry(plan.runnable)) return this.stopped(slice, limitMs)
+      this.with.turns.shortTries.fail(plan.runnable)
+      return tryAgain
     }
     slice.end()
     if (evaluator.spoiled !== undefined) return this.blame(evaluator.spoiled.runs, evaluator.spoiled.defect)
@@ -131,7 +135,11 @@ export class TimeLimits {
   private limitOf(plan: Plan): number {
     const mostMs = this.hold?.limitMs ?? briefMs + slackMs
     if (plan._tag === "Quick" || this.hold !== undefined) return mostMs
-    return Math.min(this.allowedMs(plan.runnable) + slackMs, mostMs)
+    return this.isShortTry(plan.runnable) ? shortTryMs : Math.min(this.allowedMs(plan.runnable) + slackMs, mostMs)
+  }
+
+  private isShortTry(runnable: Runnable): boolean {
+    return this.hold === undefined && this.with.turns.shortTries.isNeeded(runnable)
   }
 
   private isPlanned({ runnable }: Timed, plan: Plan): boolean {
