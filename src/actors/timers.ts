@@ -14,10 +14,11 @@ type Outbox = Outbox.Outbox
 
 /** A timer is gone, or set for its next regular date, before its handler runs. So that can set or cancel it. */
 export const fired = (outbox: Outbox, due: Outbox.Timer, { dateMs }: Now): Outbox => {
+  const { everyMs } = due
+  if (everyMs === undefined) return Table.remove(outbox, Outbox.keyOf(due))
   const { fault: _, gridMs = due.dateMs, ...timer } = due
-  if (timer.everyMs === undefined) return Table.remove(outbox, Outbox.keyOf(timer))
-  const missed = Math.max(0, Math.floor((dateMs - gridMs) / timer.everyMs))
-  return Table.set(outbox, { ...timer, hops: 0, dateMs: gridMs + (missed + 1) * timer.everyMs })
+  const missed = Math.max(0, Math.floor((dateMs - gridMs) / everyMs))
+  return Table.set(outbox, { ...timer, hops: 0, dateMs: gridMs + (missed + 1) * everyMs })
 }
 
 const isRepeatOf = ({ everyMs, payload, procedure }: Outbox.Timer, earlier: Outbox.Entry): boolean =>

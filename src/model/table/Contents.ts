@@ -48,6 +48,9 @@ class Index {
   }
 
   firstWithin(side: Side, reverse: boolean): Entry | undefined {
+    // The next due row is looked up after every change.
+    const lowest = reverse ? undefined : this.tree.minKey()
+    if (lowest !== undefined && side(lowest.indexKey, lowest.key) === 0) return lowest
     return Tree.firstKey(this.tree, ({ indexKey, key }) => side(indexKey, key), reverse)
   }
 
@@ -159,7 +162,7 @@ export class InHeap<Row extends Indexed> implements Contents<Row> {
   }
 
   first({ index, reverse, side }: Span): Entry | undefined {
-    if (index !== undefined) return this.index(index).firstWithin(side, reverse)
+    if (index !== undefined) return this.indexes.get(index)?.firstWithin(side, reverse)
     const key = Tree.firstKey(this.tree, (key) => side(key, key), reverse)
     return key === undefined ? undefined : { indexKey: key, key }
   }

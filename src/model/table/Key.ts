@@ -29,8 +29,12 @@ export const checked = (key: Key, what: string): Key => {
 }
 
 /** Parts of different types sort by the names of their types. */
-const compareParts = (a: Part, b: Part): number =>
-  a === b ? 0 : (typeof a === typeof b ? a < b : typeof a < typeof b) ? -1 : 1
+const compareParts = (a: Part, b: Part): number => {
+  // V8 compares known types in place, and others by a call.
+  if (typeof a === "number" && typeof b === "number") return a === b ? 0 : a < b ? -1 : 1
+  if (typeof a === "string" && typeof b === "string") return a === b ? 0 : a < b ? -1 : 1
+  return a === b ? 0 : (typeof a === typeof b ? a < b : typeof a < typeof b) ? -1 : 1
+}
 
 /** Compares a key with a bound, which may leave out the last parts. Those do not count. */
 const compareLeading = (key: Key, bound: Key): number => {

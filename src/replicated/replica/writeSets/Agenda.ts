@@ -39,7 +39,7 @@ interface Stretch extends Chosen {
 }
 
 /** A lane runs up to so many light rows in one turn. A turn for each would cost nearly as much as their handlers. */
-const rowsPerTurn = 16
+const rowsPerTurn = 32
 
 /** The rest of a stretch that has the turn: its next rows, and the one at which its following turn begins. */
 interface Turn extends Pick<Stretch, "lane" | "last"> {
