@@ -89,7 +89,7 @@ const sectionOf = (rows: ReadonlyArray<ReadonlyArray<Cell>>): Section => ({
   },
   notes: [
     `The bound holds if no call fails, and no wait is longer than one run of the neighbour plus ${slackMs} ms. An endless ` +
-    "run lasts until its time limit. It may cause one stall, and its retries may cause none.",
+    "run lasts until its time limit. It may cause one such stall, after a first attempt of 250 ms. Its retries may cause none.",
   ],
 })
 

@@ -5,8 +5,8 @@
  * which has as much room again. What calls send is one tier, what the handlers of that send is the next, and so on. So a full
  * tier can always drain into the next. Messages for a later day have tiers of their own.
  *
- * Within a tier, an entry is charged to three accounts, and each account may hold only a share of what is still free. So no actor
- * can take all of it.
+ * An entry is charged to three accounts: its origin, its sender and its receiver. Each account may use only a share of the tier's
+ * free room, so no actor can fill a tier.
  *
  * @module
  */

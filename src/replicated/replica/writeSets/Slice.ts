@@ -20,7 +20,7 @@ import { batchSliceMs, sliceMs, type Turns } from "../turns/Turns.ts"
 import type { Chosen } from "./Agenda.ts"
 import type { Agendas, Located } from "./Agendas.ts"
 
-/** What a batch runs: quick work, with or without due rows, or one slow call or row in a turn of its own. */
+/** A batch runs either quick work, which may include due rows, or one slow call or row. */
 export type Plan =
   | { readonly _tag: "Quick"; readonly hasRows: boolean }
   | { readonly _tag: "SlowCall"; readonly runnable: Runnable }
