@@ -190,7 +190,7 @@ export class Queries {
 
   private shortTry(job: Job): Reading | undefined {
     const { reading } = this.attempt(job, Math.min(shortTryMs, job.runnable.limitMs))
-    if (reading === undefined) this.with.turns.shortTries.fail(job.runnable)
+    if (reading === undefined) this.with.turns.failedShortTry(job.runnable)
     return reading
   }
 

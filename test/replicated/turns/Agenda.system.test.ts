@@ -217,3 +217,16 @@ it.effect("of many endless rows, one more gets its time limit less and less ofte
     // A node that takes the lead does not know which rows were stopped before.
     expect(waits.filter(([took]) => Duration.toMillis(took) > 2500).length).toBeLessThanOrEqual(2)
   }).pipe(on(Plain)))
+
+it.effect.each([["known", 1], ["known", 3], ["new", 3]] as const)(
+  "a healthy owner does not wait for a burst of %s owners, of which one in %d is slow",
+  ([owners, oneIn]) =>
+    Effect.gen(function* () {
+      const burst = (ms: number) =>
+        many(60 * oneIn, (at) => chore(`owner ${at}`, `${ms} ${at}`, at % oneIn === 0 ? ms : 0, { dueMs: 3 * at }))
+      yield* beside(owners === "known" ? burst(0) : [], 300)
+      const { ofCalls, ofRows } = yield* beside(burst(100), 3000)
+      expect(Math.max(...ofCalls)).toBeLessThan(200)
+      expect(Math.max(...ofRows)).toBeLessThan(450)
+    }).pipe(on(InTurns)),
+)

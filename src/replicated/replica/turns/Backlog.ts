@@ -52,8 +52,9 @@ export class Backlog<A extends Item> {
       // A light run must not wait for a crowd of heavier ones, even within its procedure.
       procedureOf: ({ runnable }, costMs) => {
         // The cost of an item may be that of several light runs.
-        const isLight = costMs < lightMs || dependencies.turns.costs.of(runnable) < lightMs
-        return isLight ? runnable.procedure : `heavy ${runnable.procedure}`
+        const { costs } = dependencies.turns
+        const isLight = costMs < lightMs || costs.of(runnable) < lightMs
+        return `${isLight ? "light" : "heavy"} ${costs.standingOf(runnable)} ${runnable.procedure}`
       },
       costOf: ({ runnable, runs = 1 }) => {
         const ms = dependencies.turns.costs.of(runnable) || (runnable === bookkeeping ? 0 : unknownMs)

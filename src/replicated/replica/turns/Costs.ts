@@ -25,6 +25,14 @@ const fading = { from: 16 * slowMs, by: 3 / 4 }
 /** How many slow actors and bursts are remembered per procedure, and at least how many quick actors. */
 const maxRemembered = 1024
 
+/** A burst may mix slow runs with quick ones. So it is over only after this many quick runs in a row. */
+const calmRuns = 32
+
+/** How often an actor has run a procedure lately. Each standing gets an equal share, so regular actors pass a burst of others. */
+export type Standing = "new" | "known" | "regular"
+
+const regularRuns = 3
+
 export type Named = Pick<Runnable, "procedure" | "actor" | "sender" | "cohort" | "isDue">
 
 /** The times of the latest runs, since the last light one. */
@@ -38,8 +46,9 @@ const sourcesOf = ({ cohort, sender }: Named): ReadonlyArray<string> =>
 /** What the runs that nobody could foresee say about the next one. */
 class Trend {
   private readonly ofSources = new Recent<Streak>(maxRemembered)
-  /** It has only the first run from each source, so one burst does not speak for all. It counts only if they were slow. */
+  /** The latest slow runs. It has only the first from each source, so one burst does not speak for all. */
   private ofAll = none
+  private quickRuns = 0
   /** So many runs from one source make a trend, or one more from different sources. */
   private readonly length: number
 
@@ -49,8 +58,7 @@ class Trend {
 
   of(run: Named): number {
     const { length, ofAll } = this
-    const allMs = ofAll.length > length ? Math.min(...ofAll) : 0
-    return Math.max(allMs >= slowMs ? allMs : 0, this.ofBurst(run))
+    return Math.max(ofAll.length > length ? Math.min(...ofAll) : 0, this.ofBurst(run))
   }
 
   /** What the runs from its own sources say. */
@@ -67,15 +75,15 @@ class Trend {
 
   note(run: Named, ms: number): void {
     const { length, ofSources } = this
+    this.quickRuns = ms < slowMs ? Math.min(this.quickRuns + 1, calmRuns) : 0
+    if (this.quickRuns === calmRuns) this.ofAll = none
     if (ms < lightMs) {
-      this.ofAll = none
       if (!ofSources.isEmpty) sourcesOf(run).forEach((source) => ofSources.delete(source))
       return
     }
     const sources = sourcesOf(run)
-    const isFirst = sources.every((source) => ofSources.get(source) === undefined)
-    const contradicts = this.ofAll.some((earlierMs) => earlierMs > surprise * ms)
-    if (isFirst || contradicts) this.ofAll = [...this.ofAll, ms].slice(-length - 1)
+    const isFirst = sources.every((source) => !ofSources.get(source)?.every((earlierMs) => earlierMs >= slowMs))
+    if (isFirst && ms >= slowMs) this.ofAll = [...this.ofAll, ms].slice(-length - 1)
     for (const source of sources) ofSources.set(source, [...ofSources.get(source) ?? none, ms].slice(-length))
   }
 }
@@ -89,6 +97,11 @@ class Trends {
     if (lastMs === undefined) this.ofNew.note(run, ms)
     else if (lastMs < slowMs) this.ofKnown.note(run, lastMs < lightMs || ms > surprise * lastMs ? ms : 0)
   }
+}
+
+interface Quick {
+  ms: number
+  runs: number
 }
 
 interface Slow {
@@ -106,8 +119,8 @@ class OfProcedure {
   private readonly ofRequests = new Trends()
   private readonly ofDueRows = new Trends()
   /** Two generations, since every call changes them, and evicting one at a time is slow. */
-  private quick = new Map<string, number>()
-  private earlier = new Map<string, number>()
+  private quick = new Map<string, Quick>()
+  private earlier = new Map<string, Quick>()
 
   trendsOf({ isDue }: Named): Trends {
     return isDue ? this.ofDueRows : this.ofRequests
@@ -115,7 +128,11 @@ class OfProcedure {
 
   ofActor(actor: string): number | undefined {
     const slow = this.slowActors.isEmpty ? undefined : this.slowActors.get(actor)
-    return slow?.ms ?? this.quick.get(actor) ?? this.earlier.get(actor)
+    return slow?.ms ?? this.quickOf(actor)?.ms
+  }
+
+  quickOf(actor: string): Quick | undefined {
+    return this.quick.get(actor) ?? this.earlier.get(actor)
   }
 
   hasEnded(actor: string): boolean {
@@ -127,7 +144,10 @@ class OfProcedure {
       return this.slowActors.set(actor, { ms, stoppedMs, hasEnded: stoppedMs === 0 || this.hasEnded(actor) })
     }
     if (!this.slowActors.isEmpty) this.slowActors.delete(actor)
-    if (this.quick.set(actor, ms).size < maxRemembered) return
+    const quick = this.quickOf(actor) ?? { ms, runs: 0 }
+    quick.ms = ms
+    quick.runs++
+    if (this.quick.set(actor, quick).size < maxRemembered) return
     this.earlier = this.quick
     this.quick = new Map()
   }
@@ -150,6 +170,11 @@ export class Costs {
     const ms = known.ofActor(run.actor)
     if (ms === undefined) return known.trendsOf(run).ofNew.of(run)
     return ms >= slowMs ? ms : Math.max(ms, known.trendsOf(run).ofKnown.of(run))
+  }
+
+  standingOf({ actor, procedure }: Named): Standing {
+    const quick = this.procedures.get(procedure)?.quickOf(actor)
+    return quick === undefined ? "new" : quick.runs < regularRuns ? "known" : "regular"
   }
 
   /** Whether this very actor has been slow, and not just others like it. */

@@ -1,40 +1,43 @@
 /**
  * Finds the quick actors among many that have turned slow together.
  *
- * An actor may be expected to be slow only because others were. If it queued with them, it would wait for a run of each. So it first
- * gets a *short try*: a turn that ends after a few milliseconds. A quick run is done by then, and a slow one queues for a full turn.
+ * An actor may be expected to be slow only because others were. If it queued with them, it would wait for a run of each. So it
+ * first gets a short try. A quick run ends within that, and a slow one queues for a full turn.
  *
  * @module
  */
 import type { Runnable } from "../../machine/Runnable.ts"
 import { Recent } from "../Recent.ts"
-import { type Costs, type Named, slowMs } from "./Costs.ts"
+import { type Costs, type Named, slowMs, type Standing } from "./Costs.ts"
 
 /** The time limit of a short try. */
 export const shortTryMs = 10
 
-/** A short try would add too much to a shorter run. */
-const minSuspectedMs = 2 * slowMs
-
 const maxRemembered = 4096
+
+/** After a stop, a leader must sort all due rows again. So only this many may fail their tries in a minute, of each standing. */
+const maxFailedRows = 128
+const minuteMs = 60_000
 
 const nameOf = ({ actor, procedure }: Named): string => `${procedure} ${actor}`
 
 export class ShortTries {
   private readonly failed = new Recent<true>(maxRemembered)
+  private readonly failedRows = new Map<Standing, { readonly untilMs: number; count: number }>()
   private readonly costs: Costs
+  private readonly nowMs: () => number
 
-  constructor(costs: Costs) {
+  constructor(costs: Costs, nowMs: () => number) {
     this.costs = costs
+    this.nowMs = nowMs
   }
 
-  /** A burst of due rows may have a million new actors, and has a lane to itself. So those get no short tries. */
-  isNeeded(runnable: Runnable): boolean {
+  isNeeded(run: Runnable): boolean {
     const { costs } = this
-    if (costs.of(runnable) < minSuspectedMs || costs.isKnownSlow(runnable) || runnable.limitMs === Infinity) {
+    if (costs.of(run) < slowMs || costs.isKnownSlow(run) || run.limitMs === Infinity || this.hasFailed(run)) {
       return false
     }
-    return !this.hasFailed(runnable) && !(runnable.isDue === true && costs.isNewInBurst(runnable))
+    return run.isDue !== true || (!costs.isNewInBurst(run) && this.failedRowsLike(run).count < maxFailedRows)
   }
 
   /** Whether its short try was stopped, and it has not run since. */
@@ -44,10 +47,20 @@ export class ShortTries {
 
   fail(run: Named): void {
     this.failed.set(nameOf(run), true)
+    if (run.isDue) this.failedRowsLike(run).count++
   }
 
   /** From now on the actor speaks for itself. */
   ran(run: Named): void {
     if (!this.failed.isEmpty) this.failed.delete(nameOf(run))
+  }
+
+  private failedRowsLike(run: Named): { count: number } {
+    const standing = this.costs.standingOf(run)
+    const last = this.failedRows.get(standing)
+    if (last !== undefined && this.nowMs() < last.untilMs) return last
+    const fresh = { untilMs: this.nowMs() + minuteMs, count: 0 }
+    this.failedRows.set(standing, fresh)
+    return fresh
   }
 }

@@ -10,7 +10,7 @@
  *
  * @module
  */
-import { Number, Record } from "effect"
+import { Number as Num, Record } from "effect"
 import type { Timers } from "../../../internal/time/Timers.ts"
 import type { Runnable } from "../../machine/Runnable.ts"
 import type { LongRun } from "../../machine/WriteSet.ts"
@@ -54,6 +54,9 @@ const maxGivingWayMs = 50
 
 /** If a turn has not been used after this long, the next one begins. Its holder may be waiting for the log. */
 const turnMs = 250
+
+/** Rows that are due within this time have come together. */
+const togetherMs = 100
 
 /** A timer cannot wait for less. */
 const epsilonMs = 0.01
@@ -109,7 +112,7 @@ class Account {
 /** The scheduler of one replica. */
 export class Turns {
   readonly costs: Costs = new Costs()
-  readonly shortTries: ShortTries = new ShortTries(this.costs)
+  readonly shortTries: ShortTries = new ShortTries(this.costs, () => this.nowMs())
   readonly overruns: Overruns
   /** The clock of its timers. */
   readonly nowMs: () => number
@@ -117,7 +120,7 @@ export class Turns {
   isAwaitingLog: () => boolean = () => false
   private readonly accounts = Record.map(shares, (terms) => new Account(terms))
   private readonly tickets = new FairQueue<Ticket>({
-    procedureOf: ({ runnable }) => this.shortTries.isNeeded(runnable) ? "short tries" : runnable.procedure,
+    procedureOf: ({ runnable }) => this.groupOf(runnable),
     costOf: ({ runnable }) => this.turnMsOf(runnable),
   })
   /** The latest slow run, and how long all have taken together. */
@@ -201,6 +204,12 @@ export class Turns {
     if (ms >= slowMs) this.slow = { endMs: this.nowMs(), ms, totalMs: this.slow.totalMs + ms }
   }
 
+  /** Notes a short try that was stopped. Quick work goes before the next one. */
+  failedShortTry(runnable: Named): void {
+    this.shortTries.fail(runnable)
+    this.turnEndsMs = Math.max(this.turnEndsMs, this.nowMs() + quietMs.minimum)
+  }
+
   /** A class has had a slow run that nobody foresaw. Its next run may be another, so all other work goes first. */
   giveWay(name: Class): void {
     this.accounts[name].givesWayUntilMs = this.nowMs() + Math.min(this.slow.ms, maxGivingWayMs)
@@ -247,15 +256,24 @@ export class Turns {
     this.cancelOffer = undefined
   }
 
+  /** These groups share the time for slow runs equally. */
+  private groupOf(runnable: Runnable): string {
+    const { costs, shortTries } = this
+    if (costs.isKnownSlow(runnable)) return runnable.procedure
+    return `${shortTries.isNeeded(runnable) ? "short try" : "turn"} ${costs.standingOf(runnable)} ${runnable.procedure}`
+  }
+
   /**
    * A burst shares one lane, so it does not keep other work waiting. An actor that is only suspected of being slow may be
-   * quick. So it shares a lane only with the suspects that have come since the last slow run.
+   * quick. So it shares a lane only with the suspects that have come at about the same time.
    */
   private laneOf(runnable: Runnable): string {
     const { actor, cohort, isDue, sender } = runnable
-    if (this.shortTries.isNeeded(runnable)) return `short tries of ${sender ?? cohort}`
-    if (sender !== undefined) return `from ${sender}`
-    return this.costs.isKnownSlow(runnable) ? actor : `${isDue ? "due" : cohort} after ${this.slow.endMs}`
+    if (this.costs.isKnownSlow(runnable)) return sender === undefined ? actor : `from ${sender}`
+    const group = this.groupOf(runnable)
+    if (!isDue) return `${group} of ${cohort} after ${this.slow.endMs}`
+    if (sender !== undefined && !this.shortTries.isNeeded(runnable)) return `${group} from ${sender}`
+    return `${group} due at ${Math.floor(Number(cohort) / togetherMs)}`
   }
 
   /** How long the next turn of a run is expected to take. */
@@ -298,7 +316,10 @@ export class Turns {
     for (let returned = 0, lane; returned < maxReturned && (lane = tickets.peek()); returned++) {
       const waitMs = this.beginMs(lane.first.item.runnable) - this.nowMs()
       if (waitMs >= epsilonMs) return this.offerAfter(waitMs)
-      if (tickets.shift(lane).offer()) this.turnEndsMs = this.nowMs() + turnMs
+      if (lane.first.item.offer()) this.turnEndsMs = this.nowMs() + turnMs
+      // A suspended lane is not charged.
+      else tickets.suspend(lane)
+      tickets.shift(lane)
     }
     if (tickets.isReady) this.offerAfter(restMs)
   }
@@ -307,8 +328,9 @@ export class Turns {
   private beginMs(runnable: Runnable): number {
     const { endMs, ms } = this.slow
     const ownMs = Math.min(this.turnMsOf(runnable), this.overruns.allowedMs(runnable))
-    const quietAtMs = Math.max(endMs, this.activeMs(this.nowMs())) + Number.clamp(ms / 8, quietMs)
+    const quietAtMs = Math.max(endMs, this.activeMs(this.nowMs())) + Num.clamp(ms / 8, quietMs)
     const settledMs = ms < deposingMs ? endMs : endMs + searchMs
-    return Math.max(this.turnEndsMs, settledMs, Math.min(endMs + Math.max(ownMs, Math.min(ms, briefMs)), quietAtMs))
+    const pauseMs = this.shortTries.isNeeded(runnable) ? ownMs : Math.max(ownMs, Math.min(ms, briefMs))
+    return Math.max(this.turnEndsMs, settledMs, Math.min(endMs + pauseMs, quietAtMs))
   }
 }

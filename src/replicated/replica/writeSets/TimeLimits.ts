@@ -109,7 +109,7 @@ export class TimeLimits {
     if (evaluation === undefined) {
       evaluator.discard()
       if (plan._tag === "Quick" || !this.isShortTry(plan.runnable)) return this.stopped(slice, limitMs)
-      this.with.turns.shortTries.fail(plan.runnable)
+      this.with.turns.failedShortTry(plan.runnable)
       return tryAgain
     }
     slice.end()
