@@ -43,11 +43,17 @@ export const formOf = (schemas: object, refuse: (problem: string) => Error): For
   const services = Object.entries(schemas).filter(([, schema]) => Schema.isSchema(schema)).map(([key, schema]) => {
     const { ast } = Schema.toCodecJson(schema)
     const shape = Shape.of(ast)
-    return { key, shape, id: idOf(ast, shape, (problem) => refuse(`the provided service "${key}" ${problem}`)) }
+    const id = idOf(ast, shape, (problem) => refuse(`the provided service "${key}" ${problem}`))
+    return { key, shape, id, hidden: Shape.hiddenIn(ast) }
   })
   const fields = Object.fromEntries(services.map(({ key, shape }) => [key, shape]))
   const ids = services.flatMap(({ id, key }) => id === undefined ? [] : [[key, id] as const])
-  return { all: { fields }, ...ids.length > 0 && { id: { fields: Object.fromEntries(ids) } } }
+  const hidden = services.flatMap((service) => service.hidden).join()
+  return {
+    all: { fields },
+    ...ids.length > 0 && { id: { fields: Object.fromEntries(ids) } },
+    ...hidden !== "" && { hidden },
+  }
 }
 
 /** Converts the provided services of one service. */

@@ -261,3 +261,10 @@ it("a deploy that makes a struct of a plain caller refuses a repeat, also on its
   wallet.deploy({ Caller: Text })
   expect(["ann", "bob", "cy"].map((Caller) => wallet.charge({ Caller }))).toEqual([1, "CallerChanged", 3])
 })
+
+it("a deploy that adds a field within a string of JSON refuses a repeat", () => {
+  const wallet = new Wallet({ Caller: Schema.fromJsonString(Schema.Struct({ name: Text })) })
+  expect(wallet.charge({ Caller: '{"name":"ann"}' })).toBe(1)
+  wallet.deploy({ Caller: Schema.fromJsonString(Schema.Struct({ name: Text, role: Text })) })
+  expect(wallet.charge({ Caller: '{"name":"ann","role":"guest"}' })).toBe("CallerChanged")
+})

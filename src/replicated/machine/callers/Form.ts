@@ -12,7 +12,12 @@ import { sortedTextOf } from "../../../model/Json.ts"
 import * as Shape from "./Shape.ts"
 
 /** The shape of all provided services by their keys, and of the fields in them that are marked with `callerId`. */
-export const Form = Schema.Struct({ all: Shape.Struct, id: Schema.optionalKey(Shape.Struct) })
+export const Form = Schema.Struct({
+  all: Shape.Struct,
+  id: Schema.optionalKey(Shape.Struct),
+  /** The fields that are encoded within strings, if there are any. */
+  hidden: Schema.optionalKey(Schema.String),
+})
 export type Form = typeof Form.Type
 
 /** Reads the JSON of a form. There is one for each deploy that has changed a provided Schema. */

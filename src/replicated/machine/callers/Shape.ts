@@ -5,6 +5,7 @@
  */
 import { Predicate, Record, Schema, SchemaAST } from "effect"
 import { isArray, sortedTextOf } from "../../../model/Json.ts"
+import { reachableFrom } from "../schemaParts.ts"
 
 /** A struct. In a union, `tags` has the fields whose values are fixed. */
 export interface Struct {
@@ -103,6 +104,13 @@ const ofAny = (asts: ReadonlyArray<AST>, above: ReadonlyArray<AST>): Shape => {
 
 /** The shape of a Schema whose encoded side is JSON. */
 export const of = (ast: AST): Shape => ofAny([ast], [])
+
+/** The names of the fields that no shape has, because their struct is encoded as a string. */
+export const hiddenIn = (ast: AST): ReadonlyArray<string> =>
+  Array.from(reachableFrom(ast))
+    .filter((part) => part.encoding !== undefined && SchemaAST.isString(encodedOf(part)))
+    .flatMap((part) => Array.from(reachableFrom(part)).filter(isStruct))
+    .flatMap(({ propertySignatures }) => propertySignatures.map(({ name }) => String(name)))
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Values.

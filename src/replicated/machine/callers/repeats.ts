@@ -67,6 +67,18 @@ const atOtherDepth = (
   return all.some(({ caller }, at) => at === maxComparedCallers || Form.areNested(caller, now)) ? "unsure" : undefined
 }
 
+/** If a deploy has changed the fields within a string, any earlier caller with this key may be the same. */
+const withinString = (
+  { idempotencyCache, nowMs }: Machine,
+  shared: string,
+  text: string,
+  now: Form.OwnCaller,
+): Found => {
+  if (now.form.id !== undefined || Form.parse(text).hidden === now.form.hidden) return undefined
+  const [earlier] = idempotencyCache.callersOf(shared, text, "", nowMs)
+  return earlier === undefined ? undefined : "unsure"
+}
+
 /** Looks among the answers that an older version of Synod has remembered. They say nothing of their callers. */
 const amongUnknown = ({ idempotencyCache, nowMs }: Machine, call: Call, at: number, now: Form.OwnCaller): Found => {
   const names = call[naming]
@@ -85,7 +97,8 @@ const findEarlier = (machine: Machine, call: Call, key: Key, at: number): Found 
   for (const other of idempotencyCache.formsOf(shared)) {
     const found = other === form
       ? undefined
-      : underForm(machine, shared, other, now) ?? atOtherDepth(machine, shared, other, now)
+      : underForm(machine, shared, other, now) ?? atOtherDepth(machine, shared, other, now) ??
+        withinString(machine, shared, other, now)
     if (found !== undefined) return found
   }
   return amongUnknown(machine, call, at, now)
