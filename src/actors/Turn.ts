@@ -312,7 +312,7 @@ export class Turn implements Running {
 
   /** A call is refused. The handler of a message or a timer dies instead, so its entry is listed, and tried again. */
   private refuse(lack: string): never {
-    const why = `${nameOf(this.address)} cannot send now: ${lack}; "synod messages list" shows what is stuck`
+    const why = `${nameOf(this.address)} cannot send now: ${lack}; "synod messages list --all" shows what waits`
     if (this.room.hops === 0) this.info.refuse?.(why)
     throw new Error(why)
   }

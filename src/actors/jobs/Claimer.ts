@@ -7,13 +7,14 @@
  *
  * @module
  */
-import { Array as Arr, Clock, Effect, Fiber, Order, Random } from "effect"
+import { Array as Arr, Clock, Effect, Order, Random } from "effect"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import type { Feed, Feeds } from "./Feed.ts"
 import { Lease } from "./Lease.ts"
 import { maxJobsPerCall } from "./limits.ts"
 import type { Claim, Claimed, Demand, Held } from "./procedures.ts"
 import type { Runner } from "./Runner.ts"
+import type { Started } from "./Trials.ts"
 
 /** How long a feed rests after a claim in vain. It doubles each time, until the feed has news. */
 const minRestMs = 50
@@ -115,8 +116,7 @@ export class Claimer {
   private serve(line: Line, rivals: number) {
     return Effect.gen({ self: this }, function* () {
       this.lines = [...this.lines.filter((other) => other !== line), line]
-      const { isReady, suspectMs } = line.feed.demand
-      this.wasTrial = suspectMs !== null && !(isReady && this.wasTrial)
+      this.wasTrial = this.untilTrialMs(line) === 0 && !(line.feed.demand.isReady && this.wasTrial)
       const claimed = this.wasTrial ? this.holdTrial(line) : this.claimReady(line, 1 + rivals)
       yield* Effect.catchCause(claimed, (cause) => {
         this.beginCheck(line, line.feed.heard, true)
@@ -147,11 +147,14 @@ export class Claimer {
       this.lines.some(({ feed: { demand } }) => demand.node !== null && demand.node !== this.node)
     const hasRoom = this.room > 0 && !isElsewhere
     const waiting = this.lines.filter((line) => {
-      const { isReady, suspectMs } = line.feed.demand
-      return line.check?.isResting !== true &&
-        (hasRoom && (isReady || suspectMs !== null) || this.untilOverdueMs(line) <= 0)
+      const hasJobs = line.feed.demand.isReady || this.untilTrialMs(line) === 0
+      return line.check?.isResting !== true && (hasRoom && hasJobs || this.untilOverdueMs(line) <= 0)
     })
     return Arr.sortWith(waiting, ({ feed }) => feed.demand.running, Order.Number)
+  }
+
+  private untilTrialMs({ feed: { demand: { suspectMs } } }: Line): number {
+    return suspectMs === null ? Infinity : this.runner.trials.untilNextMs(suspectMs)
   }
 
   private untilOverdueMs({ feed: { demand } }: Line): number {
@@ -162,8 +165,9 @@ export class Claimer {
     const waitsMs = this.lines.map((line) =>
       line.check === undefined ? this.untilOverdueMs(line) : line.check.atMs - monotonicMs(this.clock)
     )
-    const isReporting = this.lines.some(({ reporting }) => reporting.size > 0)
-    const waitMs = Math.min(...waitsMs, isReporting ? slowReportMs : Infinity)
+    // Nothing announces that a report has become slow, or that the next trial may begin.
+    const mustPoll = this.lines.some(({ feed, reporting }) => reporting.size > 0 || feed.demand.suspectMs !== null)
+    const waitMs = Math.min(...waitsMs, mustPoll ? slowReportMs : Infinity)
     const { news } = this.feeds
     return waitMs === Infinity ? news.await : Effect.timeoutOption(news.await, Math.max(1, Math.ceil(waitMs)))
   }
@@ -201,7 +205,7 @@ export class Claimer {
       if (suspectMs === null) return this.beginCheck(line, heard, false)
       yield* this.runner.trials.hold(
         suspectMs,
-        (isAlone) => Effect.map(this.claim(line, 1, isAlone ? "suspect alone" : "suspect"), Fiber.awaitAll),
+        (isAlone) => Effect.map(this.claim(line, 1, isAlone ? "suspect alone" : "suspect"), ([started]) => started),
       )
     })
   }
@@ -269,6 +273,9 @@ export class Claimer {
       line.feed.demand = afterEnd(line.feed.demand, end)
       this.feeds.news.openUnsafe()
     })
-    return Effect.tap(started, (fiber) => Effect.sync(() => fiber.addObserver(() => line.reporting.delete(job.held))))
+    return Effect.map(started, (fiber): Started => {
+      fiber.addObserver(() => line.reporting.delete(job.held))
+      return { fiber, aloneMs: job.aloneMs ?? 0 }
+    })
   }
 }

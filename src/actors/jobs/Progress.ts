@@ -70,6 +70,8 @@ export const Progress = Schema.Struct({
   isLost: Schema.optionalKey(Schema.Literal(true)),
   /** Only a suspect has it: for how long its next attempt must have a process to itself. See `Trials.ts`. */
   aloneMs: Schema.optionalKey(Schema.Natural),
+  /** Whether other jobs need only wait briefly for that attempt. Most suspects are innocent. */
+  isBrief: Schema.optionalKey(Schema.Boolean),
   /** How often the lease of a suspect's last attempt was renewed, which tells at what age it was lost. */
   renewals: Schema.optionalKey(Schema.Natural),
   /** Why the latest attempt failed. */

@@ -14,7 +14,7 @@ import * as Outbox from "../Outbox.ts"
 import { type State, type System, type Type, withSystem } from "../Type.ts"
 import * as Legacy from "./legacy.ts"
 import * as Lifecycle from "./lifecycle.ts"
-import { fullClaimLength, maxJobsPerCall } from "./limits.ts"
+import { briefAloneMs, fullClaimLength, maxJobsPerCall } from "./limits.ts"
 import type { Claim, Claimed, Held, Procedures } from "./procedures.ts"
 import { leaseOf } from "./Progress.ts"
 import { demandOf, firstIn, nextIn } from "./turns.ts"
@@ -57,7 +57,7 @@ const roomFor = (outbox: Outbox, { concurrency, count, ended = [], job, node }: 
 }
 
 function* beginAttempt(outbox: Outbox, job: Lifecycle.Begun, { node, wants }: Claim, call: Call) {
-  const { id, payload, progress: { attempts, history = null } } = job
+  const { id, payload, progress: { aloneMs, attempts, history = null, isBrief } } = job
   const ticket = yield* freshId
   const lease = { ticket, partition: partitionOf(call), node, renewals: 0, isAlone: wants === "suspect alone" }
   const running = Lifecycle.leased(Lifecycle.changed(job, { attempts: attempts + 1 }), lease, yield* nowOf(call))
@@ -68,6 +68,7 @@ function* beginAttempt(outbox: Outbox, job: Lifecycle.Begun, { node, wants }: Cl
     payload,
     history,
     hasNext: Outbox.hasNext(Table.unlocked(outbox), job),
+    ...aloneMs !== undefined && { aloneMs: isBrief ? Math.min(aloneMs, briefAloneMs) : aloneMs },
   }
   return { outbox: Table.set(outbox, running), claimed }
 }

@@ -162,7 +162,10 @@ function* lose(type: Type, outbox: Outbox, job: Begun, lease: Lease, now: Now): 
   const lost = changed(job, { losses, error, isLost: true })
   if (losses < limits.maxLosses - 1) return yield* makeReady(type, outbox, lost, now)
   const aloneMs = aloneMsOf(lease, losses)
-  const suspect = changed(lost, { aloneMs, renewals: lease.renewals })
+  const isLostAsEarly = job.progress.aloneMs !== undefined &&
+    lease.renewals <= (job.progress.renewals ?? violated("a suspect has no age"))
+  const isBrief = losses <= limits.maxLosses + 1 && !isLostAsEarly
+  const suspect = changed(lost, { aloneMs, isBrief, renewals: lease.renewals })
   const pauseMs = aloneMs > 0 ? 0 : staggerMsOf(type, outbox)
   return yield* pause(type, outbox, suspect, now.dateMs + pauseMs, now)
 }

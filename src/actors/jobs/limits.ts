@@ -17,6 +17,9 @@ export const maxSharedLosses = 10
 /** The longest time for which a suspect keeps other jobs out of its process, up to `maxLosses`. */
 export const maxAloneMs = 12_000
 
+/** The same time in a brief trial. */
+export const briefAloneMs = 1000
+
 /** Suspects that would need longer begin so far apart instead, at one of so many times. */
 export const staggerMs = 4000
 export const staggerSteps = 30

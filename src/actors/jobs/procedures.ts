@@ -57,6 +57,8 @@ export const Claimed = Schema.Struct({
   history: Schema.NullOr(History),
   /** Whether another job waits in its lane. */
   hasNext: Schema.Boolean,
+  /** Only a suspect has it: for how long no other attempt may begin in its process. */
+  aloneMs: Schema.optionalKey(Schema.Natural),
 })
 export type Claimed = typeof Claimed.Type
 

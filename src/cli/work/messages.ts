@@ -151,7 +151,7 @@ export const list = Effect.fnUntraced(function* (type: string | undefined, wants
 })
 
 const gone = (id: string): Effect.Effect<never, Error> =>
-  failure(`no message, timer or job has the id "${id}" now: see synod messages list --all`)
+  failure(`no message, timer or job has the id "${id}" now: see synod messages list --all; synod queues has other ids`)
 
 /** Searches the faulty entries first, since millions of others may wait. */
 const find = Effect.fnUntraced(function* (type: string | undefined, id: string) {

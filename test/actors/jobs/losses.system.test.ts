@@ -1,6 +1,6 @@
 /** Attempts whose process ends, stops or is cut off. */
 import { expect } from "@effect/vitest"
-import { Effect, Schedule } from "effect"
+import { Clock, Effect, Schedule } from "effect"
 import { TestCluster } from "@synod/synod/testing"
 import * as Queues from "../../../src/services/stores/queue/all.ts"
 import { entries, hall, inbox, inCluster, room, textsOf } from "../fixture.ts"
@@ -118,4 +118,19 @@ for (const isOfSameName of [false, true]) {
     },
     { services },
   )
+}
+
+for (const crashMs of [0, 2000]) {
+  const beganMs: Array<number> = []
+  const note = Effect.map(Clock.currentTimeMillis, (nowMs) => void beganMs.push(nowMs))
+  const mixed = probe((text) => text === "quick" ? note : text === "bad" ? Effect.delay(crash, crashMs) : Effect.never)
+  const services = reporting(untaken(mixed.job))
+  inCluster(`quick jobs go on while eight long ones share the blame for a crash after ${crashMs} ms`, function* () {
+    yield* mixed.enqueue([..."cdefghij", "bad"])
+    yield* supervise(services[0])
+    yield* Effect.replicateEffect(Effect.delay(mixed.enqueue(["quick"], {}, { ...hall, name: "attic" }), 500), 400)
+    const longGaps = beganMs.slice(1).map((ms, at) => ms - beganMs[at]!).filter((ms) => ms > 3000)
+    expect(longGaps.length).toBeLessThanOrEqual(crashMs === 0 ? 0 : 1)
+    expect((yield* textsOf("ann")).filter((text) => text !== "quick: done")).toEqual(["bad: Lost"])
+  }, { services })
 }
