@@ -17,7 +17,7 @@ export const maxSharedLosses = 10
 /** The longest time for which a suspect keeps other jobs out of its process, up to `maxLosses`. */
 export const maxAloneMs = 12_000
 
-/** The same time in a brief trial. */
+/** How long a brief trial keeps other jobs out. */
 export const briefAloneMs = 1000
 
 /** Suspects that would need longer begin so far apart instead, at one of so many times. */

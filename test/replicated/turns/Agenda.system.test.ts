@@ -230,3 +230,12 @@ it.effect.each([["known", 1], ["known", 3], ["new", 3]] as const)(
       expect(Math.max(...ofRows)).toBeLessThan(450)
     }).pipe(on(InTurns)),
 )
+
+it.effect("the quick ones of many new owners do not wait for the slow ones that are due at the same moment", () =>
+  Effect.gen(function* () {
+    const chores = many(40, (at) => chore(`owner ${100 + at}`, `${at}`, at < 20 ? 200 : 0))
+    const addedMs = yield* (yield* Plain.client).Add({ chores })
+    const all = yield* Effect.delay(done, "10 seconds")
+    expect(all.size).toBe(40)
+    expect(all.get("39")!.atMs - addedMs).toBeLessThan(1500)
+  }).pipe(on(InTurns)))

@@ -62,7 +62,7 @@ class Trend {
   }
 
   /** What the runs from its own sources say. */
-  ofBurst(run: Named): number {
+  private ofBurst(run: Named): number {
     const { length, ofSources } = this
     let ms = 0
     if (ofSources.isEmpty) return ms
@@ -180,13 +180,6 @@ export class Costs {
   /** Whether this very actor has been slow, and not just others like it. */
   isKnownSlow({ actor, procedure }: Named): boolean {
     return this.procedures.get(procedure)?.slowActors.get(actor) !== undefined
-  }
-
-  /** Whether this actor is new here, and has come in a slow burst. */
-  isNewInBurst(run: Named): boolean {
-    const known = this.procedures.get(run.procedure)
-    if (known === undefined || known.ofActor(run.actor) !== undefined) return false
-    return known.trendsOf(run).ofNew.ofBurst(run) >= slowMs
   }
 
   /** Whether a recent run of this procedure for this actor has ended by itself. */

@@ -37,7 +37,7 @@ export class ShortTries {
     if (costs.of(run) < slowMs || costs.isKnownSlow(run) || run.limitMs === Infinity || this.hasFailed(run)) {
       return false
     }
-    return run.isDue !== true || (!costs.isNewInBurst(run) && this.failedRowsLike(run).count < maxFailedRows)
+    return run.isDue !== true || this.failedRowsLike(run).count < maxFailedRows
   }
 
   /** Whether its short try was stopped, and it has not run since. */

@@ -54,7 +54,7 @@ export class Traffic implements Watcher {
   readonly #starting = new Set<NodeId>()
   /** The size of the checkpoint that each node was last offered. It learns those rows along with a snapshot's parts. */
   readonly #offered = new Map<NodeId, number>()
-  /** The same, until the node has installed it. A transfer may still be under way when the traffic is judged. */
+  /** The offers that are not installed yet. A transfer may still be under way when the traffic is judged. */
   readonly #awaited = new Map<NodeId, number>()
 
   /** Begins to count, from zero. */
