@@ -309,3 +309,16 @@ it.effect.each(["Grind", "Weigh", "Later"] as const)(
       expect(Duration.toMillis(took)).toBeLessThan(2000)
     }).pipe(onCluster),
 )
+
+it.effect.each(["Grind", "Later"] as const)(
+  "a run of 15 ms for a new actor does not wait for an earlier slow burst of other new actors: %s",
+  (procedure) =>
+    Effect.gen(function* () {
+      const at = yield* Mill.client
+      const slow = (n: number) => Effect.ignore(at(`${n}`)[procedure]({ ms: 100 }))
+      yield* Effect.forkChild(Effect.forEach(Array(300).keys(), slow, { concurrency: "unbounded" }))
+      yield* Effect.sleep("5 seconds")
+      yield* Effect.forkChild(at("late")[procedure]({ ms: 15 }))
+      expect(yield* Effect.delay(at("late").Weigh({ ms: 0 }), "1 second")).toBe(1)
+    }).pipe(onCluster),
+)

@@ -61,6 +61,10 @@ class Trend {
     return Math.max(ofAll.length > length ? Math.min(...ofAll) : 0, this.ofBurst(run))
   }
 
+  isSlowSource(source: string): boolean {
+    return this.ofSources.get(source)?.every((ms) => ms >= slowMs) === true
+  }
+
   /** What the runs from its own sources say. */
   private ofBurst(run: Named): number {
     const { length, ofSources } = this
@@ -82,7 +86,7 @@ class Trend {
       return
     }
     const sources = sourcesOf(run)
-    const isFirst = sources.every((source) => !ofSources.get(source)?.every((earlierMs) => earlierMs >= slowMs))
+    const isFirst = sources.every((source) => !this.isSlowSource(source))
     if (isFirst && ms >= slowMs) this.ofAll = [...this.ofAll, ms].slice(-length - 1)
     for (const source of sources) ofSources.set(source, [...ofSources.get(source) ?? none, ms].slice(-length))
   }
@@ -180,6 +184,13 @@ export class Costs {
   /** Whether this very actor has been slow, and not just others like it. */
   isKnownSlow({ actor, procedure }: Named): boolean {
     return this.procedures.get(procedure)?.slowActors.get(actor) !== undefined
+  }
+
+  /** Whether the latest messages of its sender were slow. */
+  hasSlowSender(run: Named): boolean {
+    const trends = this.procedures.get(run.procedure)?.trendsOf(run)
+    if (run.sender === undefined || trends === undefined) return false
+    return trends.ofNew.isSlowSource(run.sender) || trends.ofKnown.isSlowSource(run.sender)
   }
 
   /** Whether a recent run of this procedure for this actor has ended by itself. */

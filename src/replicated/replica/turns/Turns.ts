@@ -123,6 +123,8 @@ export class Turns {
     procedureOf: ({ runnable }) => this.groupOf(runnable),
     costOf: ({ runnable }) => this.turnMsOf(runnable),
   })
+  /** The end of the slow run before a request first asked for a turn. It asks again after a short try. */
+  private readonly cameAfterMs = new WeakMap<Named, number>()
   /** The latest slow run, and how long all have taken together. */
   private slow = { endMs: -Infinity, ms: 0, totalMs: 0 }
   /** The time that the log needs for a small batch. It falls at once, and rises slowly. */
@@ -201,7 +203,9 @@ export class Turns {
   ran(runnable: Named, ms: number, hasEnded = true): void {
     this.costs.note(runnable, ms, hasEnded)
     this.shortTries.ran(runnable)
-    if (ms >= slowMs) this.slow = { endMs: this.nowMs(), ms, totalMs: this.slow.totalMs + ms }
+    if (ms < slowMs) return
+    if (hasEnded) this.cameAfterMs.delete(runnable)
+    this.slow = { endMs: this.nowMs(), ms, totalMs: this.slow.totalMs + ms }
   }
 
   /** Notes a short try that was stopped. Quick work goes before the next one. */
@@ -260,7 +264,10 @@ export class Turns {
   private groupOf(runnable: Runnable): string {
     const { costs, shortTries } = this
     if (costs.isKnownSlow(runnable)) return runnable.procedure
-    return `${shortTries.isNeeded(runnable) ? "short try" : "turn"} ${costs.standingOf(runnable)} ${runnable.procedure}`
+    const kind = shortTries.isNeeded(runnable) ? "short try" : "turn"
+    return `${kind} ${
+      costs.hasSlowSender(runnable) ? "of a slow sender" : costs.standingOf(runnable)
+    } ${runnable.procedure}`
   }
 
   /**
@@ -271,9 +278,10 @@ export class Turns {
     const { actor, cohort, isDue, sender } = runnable
     if (this.costs.isKnownSlow(runnable)) return sender === undefined ? actor : `from ${sender}`
     const group = this.groupOf(runnable)
-    if (!isDue) return `${group} of ${cohort} after ${this.slow.endMs}`
-    if (sender !== undefined && !this.shortTries.isNeeded(runnable)) return `${group} from ${sender}`
-    return `${group} due at ${Math.floor(Number(cohort) / togetherMs)}`
+    if (this.costs.hasSlowSender(runnable)) return `${group} from ${sender}`
+    if (isDue) return `${group} due at ${Math.floor(Number(cohort) / togetherMs)}`
+    if (!this.cameAfterMs.has(runnable)) this.cameAfterMs.set(runnable, this.slow.endMs)
+    return `${group} of ${cohort} after ${this.cameAfterMs.get(runnable)}`
   }
 
   /** How long the next turn of a run is expected to take. */
