@@ -133,4 +133,8 @@ inCluster("a retry of a result that the nodes cannot read says that it stays asi
   yield* Effect.andThen(run(() => Half.enqueue(null)), Effect.sleep("2 seconds"))
   const [{ id }] = yield* listed()
   expect(yield* said(Messages.retry(undefined, id))).toEqual([expect.stringContaining("it stays aside")])
+  expect(yield* said(Messages.retryAll("Room"))).toEqual([
+    "0 messages tried again",
+    expect.stringContaining("cannot read 1 message"),
+  ])
 }, { services: [room([Half], { onResult: { Half: () => Effect.void } }), inbox()] })

@@ -175,19 +175,18 @@ const staysAside =
   'the nodes cannot read this message, so it stays aside; "synod messages show" says why. Pass it on yourself and discard it. If a deploy is the cause, a rollback helps too'
 
 /** An entry that is tried again and fails begins a new count of attempts. */
-const isStillAside = (keeper: Keeper, id: string): Effect.Effect<boolean, Error, ReplicatedClient> =>
-  Effect.map(
-    Stream.runHead(
-      Stream.filter(entriesOf([keeper], true), (one) => idOf(one) === id && one.entry.fault?.attempts !== 1),
-    ),
-    Option.isSome,
+const countStillAside = (keeper: Keeper, ids: ReadonlySet<string>): Effect.Effect<number, Error, ReplicatedClient> =>
+  Stream.runCount(
+    Stream.filter(entriesOf([keeper], true), (one) => ids.has(idOf(one)) && one.entry.fault?.attempts !== 1),
   )
 
 /** Tries an entry again at once. */
 export const retry = Effect.fnUntraced(function* (only: string | undefined, id: string) {
   const { entry, ...keeper } = yield* find(only, id)
   if (yield* (yield* clientOf(keeper))._retry({ entry: keyOf(entry) })) {
-    if (entry.kind === "failed" && (yield* isStillAside(keeper, id))) return yield* failure(staysAside)
+    if (entry.kind === "failed" && (yield* countStillAside(keeper, new Set([id]))) > 0) {
+      return yield* failure(staysAside)
+    }
     return yield* print({ retried: 1 }, `the ${kindOf(entry)} is tried again`)
   }
   if (entry.fault !== undefined) return yield* gone(id)
@@ -195,17 +194,23 @@ export const retry = Effect.fnUntraced(function* (only: string | undefined, id: 
 })
 
 const retryAt = Effect.fnUntraced(function* (keeper: Keeper) {
-  const keys = yield* Stream.runCollect(Stream.map(entriesOf([keeper], true), ({ entry }) => keyOf(entry)))
+  const faulty = yield* Stream.runCollect(entriesOf([keeper], true))
+  const keys = faulty.map(({ entry }) => keyOf(entry))
   const { _retry } = yield* clientOf(keeper)
   const lanes = Map.groupBy(keys, ([actor, , lane]) => JSON.stringify([actor, lane])).values()
-  return yield* Effect.forEach(lanes, Effect.forEach((entry) => _retry({ entry })), { concurrency })
+  const answers = yield* Effect.forEach(lanes, Effect.forEach((entry) => _retry({ entry })), { concurrency })
+  const aside = yield* countStillAside(keeper, new Set(faulty.filter(({ entry }) => entry.kind === "failed").map(idOf)))
+  return { aside, retried: answers.flat().filter(Boolean).length - aside }
 })
 
 /** Tries all stuck and failed entries of a type again, each once, and those of a lane in their order. */
 export const retryAll = Effect.fnUntraced(function* (type: string) {
   const { lack, types } = yield* typesOf(type)
-  const retried = (yield* Effect.forEach(types, retryAt)).flat(2).filter(Boolean).length
+  const counts = yield* Effect.forEach(types, retryAt)
+  const retried = counts.reduce((sum, count) => sum + count.retried, 0)
+  const aside = counts.reduce((sum, count) => sum + count.aside, 0)
   if (types.length > 0) yield* print({ retried }, `${counted(retried, "message")} tried again`)
+  if (aside > 0) yield* printError(`The nodes cannot read ${counted(aside, "message")}; see "synod messages list".`)
   if (lack !== undefined) return yield* Effect.fail(lack)
 })
 
