@@ -85,6 +85,17 @@ const onExit = (): void => {
   if (current().getStore() !== undefined) console.error(endedByJob)
 }
 
+const hearExit = (): () => void => {
+  const process = builtin("node:process").on("exit", onExit)
+  return () => void process.off("exit", onExit)
+}
+
+/** `Deno.exit` calls no listener of `process`. */
+const hearUnload = (): () => void => {
+  globalThis.addEventListener("unload", onExit)
+  return () => globalThis.removeEventListener("unload", onExit)
+}
+
 /** Deno calls the listeners of `AbortSignal.timeout` in no context, so an attempt's signal gets a plain timer. Returns a function that undoes this. */
 const guardSignals = (): () => void => {
   const original = AbortSignal.timeout
@@ -101,10 +112,12 @@ const guardSignals = (): () => void => {
 }
 
 const listen = (): () => void => {
-  const process = builtin("node:process").on("uncaughtExceptionMonitor", monitor).on("exit", onExit)
-  const wrapped = "Deno" in globalThis ? [...wrapTimers(guarded), wrapEmitters(traced), guardSignals()] : []
+  const process = builtin("node:process").on("uncaughtExceptionMonitor", monitor)
+  const wrapped = "Deno" in globalThis
+    ? [...wrapTimers(guarded), wrapEmitters(traced), guardSignals(), hearUnload()]
+    : [hearExit()]
   return () => {
-    process.off("uncaughtExceptionMonitor", monitor).off("exit", onExit)
+    process.off("uncaughtExceptionMonitor", monitor)
     for (const undo of wrapped) undo()
   }
 }
