@@ -153,8 +153,8 @@ export class Claimer {
     return Arr.sortWith(waiting, ({ feed }) => feed.demand.running, Order.Number)
   }
 
-  private untilTrialMs({ feed: { demand: { suspectMs } } }: Line): number {
-    return suspectMs === null ? Infinity : this.runner.trials.untilNextMs(suspectMs)
+  private untilTrialMs({ feed: { demand: { isPrime, suspectMs } } }: Line): number {
+    return suspectMs === null ? Infinity : this.runner.trials.untilNextMs(isPrime)
   }
 
   private untilOverdueMs({ feed: { demand } }: Line): number {
@@ -201,10 +201,10 @@ export class Claimer {
   private holdTrial(line: Line) {
     return Effect.gen({ self: this }, function* () {
       const { feed, feed: { heard } } = line
-      const { suspectMs } = feed.demand = yield* feed.local._demand({ job: this.runner.work.name })
+      const { isPrime, suspectMs } = feed.demand = yield* feed.local._demand({ job: this.runner.work.name })
       if (suspectMs === null) return this.beginCheck(line, heard, false)
       yield* this.runner.trials.hold(
-        suspectMs,
+        { aloneMs: suspectMs, isPrime },
         (isAlone) => Effect.map(this.claim(line, 1, isAlone ? "suspect alone" : "suspect"), ([started]) => started),
       )
     })
@@ -275,7 +275,7 @@ export class Claimer {
     })
     return Effect.map(started, (fiber): Started => {
       fiber.addObserver(() => line.reporting.delete(job.held))
-      return { fiber, aloneMs: job.aloneMs ?? 0 }
+      return { fiber, job }
     })
   }
 }

@@ -15,7 +15,15 @@ import { keepAdopting } from "./legacy.ts"
 import { type Demand, type Source, sourceOf } from "./procedures.ts"
 import type { Work } from "./Work.ts"
 
-const noDemand: Demand = { isReady: false, suspectMs: null, running: 0, node: null, losses: 0, pausedUntilMs: null }
+const noDemand: Demand = {
+  isReady: false,
+  suspectMs: null,
+  isPrime: false,
+  running: 0,
+  node: null,
+  losses: 0,
+  pausedUntilMs: null,
+}
 
 /** The pause before a live query that has failed begins again. */
 const resumeMs = 2000

@@ -7,6 +7,7 @@ import { Schema } from "effect"
 import { ofText } from "../../model/hash.ts"
 import type { JobState } from "../../services/stores/queue/operators.ts"
 import { queueOf } from "../../services/stores/queue/ofActors.ts"
+import { renewalMs } from "./limits.ts"
 
 /** How a job has ended. `result` is the JSON for `onResult`. Without that handler, an `error` is kept for an operator. */
 export const Ending = Schema.Struct({ result: Schema.String, error: Schema.NullOr(Schema.String) })
@@ -70,8 +71,8 @@ export const Progress = Schema.Struct({
   isLost: Schema.optionalKey(Schema.Literal(true)),
   /** Only a suspect has it: for how long its next attempt must have a process to itself. See `Trials.ts`. */
   aloneMs: Schema.optionalKey(Schema.Natural),
-  /** Whether other jobs need only wait briefly for that attempt. Most suspects are innocent. */
-  isBrief: Schema.optionalKey(Schema.Boolean),
+  /** Whether more speaks against this suspect than that it was lost with others. */
+  isPrime: Schema.optionalKey(Schema.Boolean),
   /** How often the lease of a suspect's last attempt was renewed, which tells at what age it was lost. */
   renewals: Schema.optionalKey(Schema.Natural),
   /** Why the latest attempt failed. */
@@ -79,6 +80,9 @@ export const Progress = Schema.Struct({
   history: Schema.optionalKey(History),
 })
 export type Progress = typeof Progress.Type
+
+/** An age that is surely above that of an attempt with so many renewals. */
+export const ageAbove = (renewals: number): number => (renewals + 2) * renewalMs
 
 /** The lease of a stage, if an attempt is under way. */
 export const leaseOf = (progress: Progress | undefined): Lease | undefined =>
@@ -100,7 +104,7 @@ export const stateOf = ({ stage }: Progress): JobState => states[stage._tag]
 export const placeOf = (job: string, progress: Progress) => [queueOf(job), stateOf(progress), progress.sinceMs] as const
 
 /** The lines that a claim looks at. */
-export type Line = "ready" | "suspect" | "running" | "paused"
+export type Line = "ready" | "suspect" | "prime" | "running" | "paused"
 
 /** Where an actor stands in a round. By its plain key, a round would never end while ever higher keys arrive. */
 export const positionOf = (actor: string): string => `${(ofText(actor) >>> 0).toString(16).padStart(8, "0")}${actor}`
@@ -112,12 +116,13 @@ const promptRetries = 16
 export const turnOf = (
   job: string,
   actor: string,
-  { aloneMs, attempts, sinceMs, stage }: Progress,
+  { aloneMs, attempts, isPrime, sinceMs, stage }: Progress,
 ): readonly [job: string, line: Line, position: string, rank: number, sinceMs: number] | undefined => {
   const isPrompt = attempts > 0 && attempts <= promptRetries
+  const suspicion = isPrime ? "prime" : "suspect"
   switch (stage._tag) {
     case "Ready":
-      return [job, aloneMs === undefined ? "ready" : "suspect", positionOf(actor), isPrompt ? 0 : 1, sinceMs]
+      return [job, aloneMs === undefined ? "ready" : suspicion, positionOf(actor), isPrompt ? 0 : 1, sinceMs]
     case "Running":
     case "Stopping":
       return [job, "running", positionOf(actor), 0, sinceMs]

@@ -1,15 +1,19 @@
 /**
  * Finds out which job ends its process. All attempts in a process are lost together, so a loss blames none of them. A job that has
- * been lost twice is a suspect, and gets a trial: its next attempt has the process to itself. Only a loss in a trial sets it aside.
+ * been lost twice is a suspect, and its next attempt is a trial. Trials begin a few seconds apart.
  *
- * A trial holds up the other jobs of its process, so the first one is brief. An attempt that outlasts it goes on, and is acquitted
- * before any other begins. If it is lost as early as before, its next trial lasts beyond that age.
+ * Most suspects are innocent, so their trials hold up other jobs only briefly. Such a suspect is to blame if nothing else ran in its
+ * process. One that is lost beside others, but at the same age as before, becomes a prime suspect. Its next trial waits until all
+ * running attempts are old, and keeps new ones out until it has passed that age.
+ *
+ * An attempt that outlasts its trial goes on, and is acquitted before any other begins.
  *
  * @module
  */
 import { Clock, Effect, Fiber, Latch, Random, Semaphore } from "effect"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
-import { maxAloneMs } from "./limits.ts"
+import { briefAloneMs, maxStaggerMs, staggerMs } from "./limits.ts"
+import type { Claimed } from "./procedures.ts"
 
 /** A simulated process has a clock of its own. */
 const byClock = new WeakMap<Clock.Clock, Trials>()
@@ -23,17 +27,23 @@ interface Occupant {
   readonly sinceMs: number
 }
 
-/** An attempt that has begun, and for how long other jobs must wait. */
+/** An attempt that has begun. */
 export interface Started {
   readonly fiber: Fiber.Fiber<void>
-  readonly aloneMs: number
+  readonly job: Claimed
+}
+
+/** The running attempt of a suspect. */
+interface OnTrial extends Occupant {
+  readonly ageMs: number
+  readonly isPrime: boolean
 }
 
 /** The trials of one process, for jobs of all names. */
 export class Trials {
   /** The claims and attempts that are under way. */
   private readonly occupants = new Set<Occupant>()
-  private latest: { readonly fiber: Started["fiber"]; readonly beganMs: number; readonly ageMs: number } | undefined
+  private readonly suspects = new Set<OnTrial>()
   private readonly vacant = Latch.makeUnsafe(true)
   readonly awaitVacant: Effect.Effect<void> = this.vacant.await
   private readonly admission = Latch.makeUnsafe(true)
@@ -67,26 +77,29 @@ export class Trials {
     }))
   }
 
-  /** How long the attempt of the latest trial stays too young for another trial to begin. Other jobs go on meanwhile. */
-  untilNextMs(ageMs: number): number {
-    const { latest } = this
-    if (latest === undefined || latest.fiber.pollUnsafe() !== undefined) return 0
-    return Math.max(0, latest.beganMs + Math.min(Math.max(ageMs, latest.ageMs), maxAloneMs) - monotonicMs(this.clock))
+  /** How long the running suspects stay too young for the next trial to begin. Other jobs go on meanwhile. */
+  untilNextMs(isPrime: boolean): number {
+    const oldAtMs = (one: OnTrial) =>
+      one.sinceMs + (isPrime || one.isPrime ? Math.min(one.ageMs, maxStaggerMs) : staggerMs)
+    return Math.max(0, ...this.suspects.values().map((one) => oldAtMs(one) - monotonicMs(this.clock)))
   }
 
-  /** Lets the running attempts end, or pass the age at which the suspect was lost. Then it begins the suspect's attempt. */
+  /** Holds a trial, unless it is too early. `begin` claims the suspect, and starts its attempt. */
   hold<E, R>(
-    ageMs: number,
+    { aloneMs, isPrime }: { readonly aloneMs: number; readonly isPrime: boolean },
     begin: (isAlone: boolean) => Effect.Effect<Started | undefined, E, R>,
   ): Effect.Effect<void, E, R> {
     const trial = Effect.gen({ self: this }, function* () {
-      if (this.untilNextMs(ageMs) > 0) return
+      if (this.untilNextMs(isPrime) > 0) return
       yield* this.admission.close
-      const isOld = yield* Effect.isSuccess(Effect.timeout(this.awaitAge(ageMs), ageMs + jitterMs))
-      const started = yield* begin(this.occupants.size === 0 || (ageMs > 0 && isOld))
-      if (started === undefined) return
-      this.latest = { fiber: started.fiber, ageMs, beganMs: monotonicMs(this.clock) }
-      yield* Effect.timeoutOption(Fiber.await(started.fiber), started.aloneMs)
+      const isAlone = yield* isPrime && aloneMs > 0 ? this.awaitAge(aloneMs) : this.awaitVacantBriefly()
+      const started = yield* begin(isAlone)
+      if (started?.job.suspect === undefined) return
+      const { fiber, job: { suspect } } = started
+      const running = { ageMs: suspect.ageMs, isPrime, sinceMs: monotonicMs(this.clock) }
+      this.suspects.add(running)
+      fiber.addObserver(() => this.suspects.delete(running))
+      yield* Effect.timeoutOption(Fiber.await(fiber), isPrime ? suspect.aloneMs : isAlone ? briefAloneMs : 0)
     })
     // The claims that have waited go before the next trial.
     const inTurn = this.oneAtATime.withPermit(
@@ -95,12 +108,19 @@ export class Trials {
     return Effect.flatMap(Random.nextIntBetween(0, jitterMs), (ms) => Effect.delay(inTurn, ms))
   }
 
-  /** Waits until nothing under way is younger than this. */
-  private awaitAge(ageMs: number): Effect.Effect<void> {
+  /** Returns whether the process is vacant. A suspect that is still running is unlikely to end soon. */
+  private awaitVacantBriefly(): Effect.Effect<boolean> {
+    if (this.suspects.size > 0) return Effect.succeed(false)
+    return Effect.isSuccess(Effect.timeout(this.vacant.await, briefAloneMs))
+  }
+
+  /** Waits until nothing under way is younger than this. Returns false if a slow claim has prevented that. */
+  private awaitAge(ageMs: number): Effect.Effect<boolean> {
     const isYoung = ({ sinceMs }: Occupant) => monotonicMs(this.clock) - sinceMs < ageMs
-    return Effect.gen({ self: this }, function* () {
+    const wait = Effect.gen({ self: this }, function* () {
       while (this.occupants.values().some(isYoung)) yield* Effect.sleep(pollMs)
     })
+    return Effect.isSuccess(Effect.timeout(wait, ageMs + briefAloneMs))
   }
 
   private occupy<A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {

@@ -14,10 +14,10 @@ import * as Outbox from "../Outbox.ts"
 import { type State, type System, type Type, withSystem } from "../Type.ts"
 import * as Legacy from "./legacy.ts"
 import * as Lifecycle from "./lifecycle.ts"
-import { briefAloneMs, fullClaimLength, maxJobsPerCall } from "./limits.ts"
+import { fullClaimLength, maxJobsPerCall } from "./limits.ts"
 import type { Claim, Claimed, Held, Procedures } from "./procedures.ts"
-import { leaseOf } from "./Progress.ts"
-import { demandOf, firstIn, nextIn } from "./turns.ts"
+import { ageAbove, leaseOf } from "./Progress.ts"
+import { demandOf, firstIn, lineOfSuspects, nextIn } from "./turns.ts"
 
 type Outbox = Outbox.Outbox
 
@@ -57,7 +57,7 @@ const roomFor = (outbox: Outbox, { concurrency, count, ended = [], job, node }: 
 }
 
 function* beginAttempt(outbox: Outbox, job: Lifecycle.Begun, { node, wants }: Claim, call: Call) {
-  const { id, payload, progress: { aloneMs, attempts, history = null, isBrief } } = job
+  const { id, payload, progress: { aloneMs, attempts, history = null, renewals } } = job
   const ticket = yield* freshId
   const lease = { ticket, partition: partitionOf(call), node, renewals: 0, isAlone: wants === "suspect alone" }
   const running = Lifecycle.leased(Lifecycle.changed(job, { attempts: attempts + 1 }), lease, yield* nowOf(call))
@@ -68,7 +68,7 @@ function* beginAttempt(outbox: Outbox, job: Lifecycle.Begun, { node, wants }: Cl
     payload,
     history,
     hasNext: Outbox.hasNext(Table.unlocked(outbox), job),
-    ...aloneMs !== undefined && { aloneMs: isBrief ? Math.min(aloneMs, briefAloneMs) : aloneMs },
+    ...aloneMs !== undefined && renewals !== undefined && { suspect: { aloneMs, ageMs: ageAbove(renewals) } },
   }
   return { outbox: Table.set(outbox, running), claimed }
 }
@@ -80,9 +80,10 @@ function* claim(type: Type, before: Outbox, asked: Claim, call: Call) {
   const room = roomFor(outbox, asked, call)
   const locked = new Set(asked.ended?.map(({ entry: [actor] }) => actor))
   const isFree = (job: Outbox.Job) => !locked.has(job.actor) && isFreeIn(call)(job)
+  const line = asked.wants === "ready" ? "ready" : lineOfSuspects(outbox, asked.job)
   const jobs: Array<Claimed> = []
   for (let turns = 0; turns < maxJobsPerCall && jobs.length < room; turns++) {
-    const job = nextIn(outbox, asked.job, asked.wants === "ready" ? "ready" : "suspect", after, isFree)
+    const job = nextIn(outbox, asked.job, line, after, isFree)
     if (job === undefined || (jobs.length > 0 && length + job.payload.length > fullClaimLength)) break
     after = job.actor
     if (!type.isOwned(job, call.partition)) continue

@@ -8,7 +8,6 @@
  */
 import { Effect, Iterable, Option } from "effect"
 import { invariant, violated } from "../../internal/invariant.ts"
-import { ofText } from "../../model/hash.ts"
 import * as Table from "../../model/Table.ts"
 import type { Program } from "../../replicated/ReplicatedService.ts"
 import { queueOf } from "../../services/stores/queue/ofActors.ts"
@@ -23,7 +22,7 @@ import { faultIn, faultOfJob } from "../unreadable.ts"
 import { failure, failureOfSize, shortened } from "./failures.ts"
 import * as limits from "./limits.ts"
 import type { Outcome } from "./procedures.ts"
-import { type Ending, type Lease, leaseOf, type Progress, type Stage } from "./Progress.ts"
+import { ageAbove, type Ending, type Lease, leaseOf, type Progress, type Stage } from "./Progress.ts"
 import { works } from "./Work.ts"
 
 type Outbox = Outbox.Outbox
@@ -130,19 +129,8 @@ export const renewed = (job: Begun, lease: Lease, isAlone: boolean, partition: n
  */
 const aloneMsOf = ({ renewals }: Lease, losses: number): number => {
   if (losses > limits.maxLosses) return limits.maxAloneMs * 2 ** (losses - limits.maxLosses)
-  const lastedMs = (renewals + 2) * limits.renewalMs
+  const lastedMs = ageAbove(renewals)
   return lastedMs > limits.maxAloneMs ? 0 : lastedMs
-}
-
-/**
- * Jobs that were lost together begin again at different times, so only the one at fault is lost at the same age once more. They
- * lose their leases one after the other, so the number of leases that are left tells them apart.
- */
-const staggerMsOf = ({ contract, jobs }: Type, outbox: Outbox): number => {
-  const leasesOf = (job: string) =>
-    Table.count(Table.unlocked(outbox), { index: "jobStates", prefix: [queueOf(job), "running"] })
-  const leases = Outbox.isBuilt(outbox, "jobStates") ? jobs.keys().reduce((sum, job) => sum + leasesOf(job), 0) : 0
-  return (Math.abs(ofText(contract.name)) % 4 + leases) % limits.staggerSteps * limits.staggerMs
 }
 
 function* lose(type: Type, outbox: Outbox, job: Begun, lease: Lease, now: Now): Program<Outbox> {
@@ -150,8 +138,9 @@ function* lose(type: Type, outbox: Outbox, job: Begun, lease: Lease, now: Now): 
   const error =
     `attempt ${job.progress.attempts} was lost: its process ended, stood still, or could not reach the cluster`
   yield* countLostLease(queueOf(job.procedure))
-  const isAtSameAge = job.progress.aloneMs === 0 && job.progress.renewals === lease.renewals
-  if (losses >= (lease.isAlone || isAtSameAge ? limits.maxLosses : limits.maxSharedLosses)) {
+  const isAtSameAge = job.progress.aloneMs !== undefined && job.progress.renewals === lease.renewals
+  const isToBlame = lease.isAlone || (isAtSameAge && job.progress.isPrime === true && job.progress.aloneMs === 0)
+  if (losses >= (isToBlame ? limits.maxLosses : limits.maxSharedLosses)) {
     const ending = failure(`the job was lost ${losses} times, so it may be what ends its process; ${error}`, "Lost")
     yield* Effect.logWarning(
       `the job ${job.service}.${job.procedure} from ${job.actor} is given up after ${losses} losses`,
@@ -161,13 +150,9 @@ function* lose(type: Type, outbox: Outbox, job: Begun, lease: Lease, now: Now): 
   yield* warn(job, `will run again, because ${error}`, "queues")
   const lost = changed(job, { losses, error, isLost: true })
   if (losses < limits.maxLosses - 1) return yield* makeReady(type, outbox, lost, now)
-  const aloneMs = aloneMsOf(lease, losses)
-  const isLostAsEarly = job.progress.aloneMs !== undefined &&
-    lease.renewals <= (job.progress.renewals ?? violated("a suspect has no age"))
-  const isBrief = losses <= limits.maxLosses + 1 && !isLostAsEarly
-  const suspect = changed(lost, { aloneMs, isBrief, renewals: lease.renewals })
-  const pauseMs = aloneMs > 0 ? 0 : staggerMsOf(type, outbox)
-  return yield* pause(type, outbox, suspect, now.dateMs + pauseMs, now)
+  const isPrime = isAtSameAge || losses > limits.maxLosses + 1
+  const suspect = changed(lost, { aloneMs: aloneMsOf(lease, losses), isPrime, renewals: lease.renewals })
+  return yield* makeReady(type, outbox, suspect, now)
 }
 
 /** Takes the outcome of the attempt that holds the lease. */

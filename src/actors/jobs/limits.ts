@@ -20,9 +20,11 @@ export const maxAloneMs = 12_000
 /** How long a brief trial keeps other jobs out. */
 export const briefAloneMs = 1000
 
-/** Suspects that would need longer begin so far apart instead, at one of so many times. */
+/** Suspects begin at least so far apart. So no two are lost after the same number of renewals. */
 export const staggerMs = 4000
-export const staggerSteps = 30
+
+/** The longest that a suspect waits for another to pass the age at which that was lost. */
+export const maxStaggerMs = 60_000
 
 /** The longest wait before a job that could not be read is looked at again. */
 export const maxStuckMs = 10_000

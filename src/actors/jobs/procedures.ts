@@ -19,6 +19,8 @@ export const Demand = Schema.Struct({
   isReady: Schema.Boolean,
   /** The `aloneMs` of the next suspect, if one is ready. */
   suspectMs: Schema.NullOr(Schema.Natural),
+  /** Whether that is a prime suspect. */
+  isPrime: Schema.Boolean,
   running: Schema.Natural,
   /** The node on which the latest of those attempts runs. The other nodes take none. */
   node: Schema.NullOr(Schema.String),
@@ -57,8 +59,8 @@ export const Claimed = Schema.Struct({
   history: Schema.NullOr(History),
   /** Whether another job waits in its lane. */
   hasNext: Schema.Boolean,
-  /** Only a suspect has it: for how long no other attempt may begin in its process. */
-  aloneMs: Schema.optionalKey(Schema.Natural),
+  /** Only a suspect has it: how long it needs its process to itself, and an age above that of its last loss. */
+  suspect: Schema.optionalKey(Schema.Struct({ aloneMs: Schema.Natural, ageMs: Schema.Natural })),
 })
 export type Claimed = typeof Claimed.Type
 

@@ -62,15 +62,21 @@ export const nextIn = (
   return best?.next
 }
 
+/** Prime suspects go before the others. */
+export const lineOfSuspects = (outbox: Outbox, job: string): Line =>
+  firstIn(outbox, job, "prime") === undefined ? "suspect" : "prime"
+
 /** It needs no time, so a live query of it runs again only when a job changes. */
 export const demandOf = (observed: Outbox, job: string, partition: number): Demand => {
   const outbox = Table.unlocked(observed)
   const latest = Table.first(outbox, { index: "jobStates", prefix: [queueOf(job), "running"], reverse: true })
   const lease = leaseOf(begunIn(latest)?.progress)
   const lost = begunIn(Table.first(outbox, { index: "jobLosses", prefix: [job], reverse: true }))
+  const suspects = lineOfSuspects(outbox, job)
   return {
     isReady: firstIn(outbox, job, "ready") !== undefined,
-    suspectMs: firstIn(outbox, job, "suspect")?.progress.aloneMs ?? null,
+    suspectMs: firstIn(outbox, job, suspects)?.progress.aloneMs ?? null,
+    isPrime: suspects === "prime",
     running: Table.count(outbox, { index, prefix: [job, "running"] }),
     node: lease?.partition === partition ? lease.node : null,
     losses: lost === undefined ? 0 : lost.progress.losses,

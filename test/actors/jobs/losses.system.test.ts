@@ -134,3 +134,22 @@ for (const crashMs of [0, 2000]) {
     expect((yield* textsOf("ann")).filter((text) => text !== "quick: done")).toEqual(["bad: Lost"])
   }, { services })
 }
+
+for (
+  const [agesMs, count] of [[[2000, 2000, 6500], 8], [[2000, 2000, 4300], 8], [[11_000], 30], [[14_000], 10]] as const
+) {
+  const crashAt = (attempt: number) => Effect.delay(crash, agesMs[attempt - 1] ?? agesMs.at(-1)!)
+  const all = probe((text, attempt) => text === "bad" ? crashAt(attempt) : Effect.sleep("20 seconds"), {
+    concurrency: 64,
+  })
+  const services = reporting(untaken(all.job))
+  inCluster(`none of ${count} healthy jobs is given up beside one that crashes after ${agesMs} ms`, function* () {
+    yield* supervise(services[0])
+    yield* all.enqueue(["bad"])
+    for (let at = 0; at < count; at++) {
+      yield* Effect.delay(all.enqueue(["good"], {}, { ...hall, name: `${at}` }), agesMs[0] / count)
+    }
+    yield* Effect.sleep("6 minutes")
+    expect((yield* textsOf("ann")).toSorted()).toEqual(["bad: Lost", ...Array(count).fill("good: done")])
+  }, { services })
+}
