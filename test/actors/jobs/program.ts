@@ -35,6 +35,7 @@ const Task = Job.make("Task", {
   run: Effect.fnUntraced(function* (text, { attempt }) {
     yield* Effect.log(`attempt ${attempt} at ${text}`)
     if (text === "exits") return process.exit(1)
+    if (text === "exits by Deno") return Deno.exit(3)
     if (text === "hangs") bugs.blocks?.(text)
     if (text === "quick" || attempt > 1) return
     yield* Effect.sleep(1)

@@ -94,10 +94,10 @@ it("a worker without the token fails although an actor is open, and with it the 
   }
 })
 
-it("synod start restarts a node whose job has called exit", async () => {
+it.each(["exits", "exits by Deno"])("synod start restarts a node whose job %s", async (text) => {
   const cluster = boot({}, program)
   await cluster.up()
-  await giveAt(`127.0.0.1:${cluster.port + 100}`, "exits")
+  await giveAt(`127.0.0.1:${cluster.port + 100}`, text)
   await cluster.printed(/restarts in|not restarted/)
   expect(cluster.lines.join("\n")).toMatch(/a job has called exit[^]*restarts in a second/)
 })
