@@ -225,7 +225,7 @@ export class ClientConnection implements Connection {
     invariant(request.guest === undefined || provided !== undefined, "a guest's query has passed no middleware")
     const { consistency, id } = request
     const { blocked, liveQueries, machine, queries, readClock, reads } = this.with
-    const query = { request, accepted, provided, connection: this.number }
+    const query = { request, accepted, provided, connection: this.number, isClosed: () => this.isClosed }
     const ageMs = () => consistency === "stale" ? reads.ageMs : 0
     const answer = (reading: Reading) =>
       respond(this.refusalOf(request, reading) ?? messages.Answered({ id, exit: reading.exit, ageMs: ageMs() }))

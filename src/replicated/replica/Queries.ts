@@ -29,6 +29,7 @@ export interface Query {
   readonly provided: Context.Context<never> | undefined
   /** Tells the connections of a node apart. */
   readonly connection?: number
+  readonly isClosed?: () => boolean
 }
 
 /** What a run of a query has shown. */
@@ -63,6 +64,7 @@ export interface Job {
 
 interface Queued extends Job, Item {
   readonly then: (reading: Reading) => void
+  readonly sinceMs: number
 }
 
 /** A query that has run in a slice. */
@@ -75,6 +77,12 @@ interface Done {
 
 /** The time limit of a whole slice. A query that is cut off by it runs again in a turn of its own. */
 const togetherMs = 100
+
+/** A client does not say when it gives up a read. By default it has after this long; otherwise it asks again. */
+const maxWaitMs = 10_000
+
+/** It is a pause, because a client that moved to another node would have all its live queries run again. */
+const overdue: Obstacle = { why: "the read waits behind other long reads", isLasting: false, isPause: true }
 
 export const runnableOf = ({ accepted, connection, request }: Query): Runnable =>
   ofRead(accepted.located.procedure, request, connection)
@@ -93,7 +101,7 @@ export class Queries {
     this.waiting = new Backlog({
       turns: dependencies.turns,
       isSlow: (job) => this.isSlow(job),
-      isBlocked: (job) => this.isBlocked(job),
+      isBlocked: (job) => !this.isAbandoned(job) && this.isBlocked(job),
       wake: this.wake,
     })
     dependencies.longReads.listeners.add(() => this.waiting.unblock())
@@ -101,10 +109,10 @@ export class Queries {
 
   /** Runs a query in its turn. A linearizable one names the locks that it has already waited for. */
   soon(query: Query, awaited: Queued["awaited"], then: Queued["then"], onSetAside?: () => void): void {
-    const { machine, timers } = this.with
+    const { machine, timers, turns } = this.with
     const isQuick = query.accepted.located.procedure.timeLimitMs === Infinity && machine.tables === undefined
     if (isQuick) return then(this.read(query, awaited))
-    const job = { query, awaited, then, runnable: runnableOf(query), onSetAside }
+    const job = { query, awaited, then, runnable: runnableOf(query), onSetAside, sinceMs: turns.nowMs() }
     const reading = timers.soon === undefined && this.waiting.size === 0 ? this.now(job) : undefined
     if (reading !== undefined) return then(reading)
     this.waiting.push(job)
@@ -125,7 +133,7 @@ export class Queries {
   /** Runs a query at once, with a time limit of its own. Returns `undefined` if it has turned out to be long, and must wait. */
   now(job: Job): Reading | undefined {
     const { longReads, turns: { shortTries } } = this.with
-    return shortTries.isNeeded(job.runnable) ? this.shortTry(job) : this.within(job, longReads.limitOf(job.runnable))
+    return shortTries.isNeeded(job.runnable) ? this.shortTry(job) : this.within(job, longReads.begin(job.runnable))
   }
 
   /** Runs quick queries at once, until this time has passed. Returns the readings of the first ones; none if the first is slow. */
@@ -150,7 +158,13 @@ export class Queries {
 
   /** Sends the waiting queries elsewhere, because the replica stops. */
   stop(why: string): void {
-    for (const { then } of this.waiting.clear()) then({ ...died(why), obstacle: { why, isLasting: false } })
+    for (const { then } of this.waiting.clear()) then(refused({ why, isLasting: false }))
+  }
+
+  /** Whether a long read is no longer worth its time. */
+  private isAbandoned({ query, runnable, sinceMs }: Queued): boolean {
+    const { longReads, turns } = this.with
+    return longReads.isLong(runnable) && (query.isClosed?.() === true || turns.nowMs() - sinceMs > maxWaitMs)
   }
 
   private readonly wake = (): void => {
@@ -165,6 +179,10 @@ export class Queries {
     const { waiting, with: { timers, turns } } = this
     if (!turns.mayRun("reads", this.flush)) return
     const slow = waiting.takeSlow()
+    if (slow !== undefined && this.isAbandoned(slow)) {
+      timers.after(0, this.flush)
+      return slow.then(refused(overdue))
+    }
     const jobs = slow === undefined ? waiting.takeSlice((_, at) => at < knobs.maxBatchRequests) : [slow]
     const readings = jobs.length === 0 ? [] : turns.slice("reads", () => this.some(jobs, sliceMs))
     waiting.unshift(jobs.slice(readings.length))
@@ -231,7 +249,7 @@ export class Queries {
     const { machine, momentOf, seed } = this.with
     const { accepted: { located, payload }, provided, request } = query
     const refusal = machine.ownership?.obstacleTo(located.service.service, located.procedure, request)
-    if (refusal !== undefined) return { ...died(refusal.why), obstacle: refusal }
+    if (refusal !== undefined) return refused(refusal)
     const speculation = awaited !== undefined && machine.mayMeetLocks(located.service)
       ? new SpeculativeRun()
       : undefined
@@ -280,3 +298,5 @@ const died = (defect: string): Reading => ({
   obstacle: undefined,
   locks: undefined,
 })
+
+const refused = (obstacle: Obstacle): Reading => ({ ...died(obstacle.why), obstacle })

@@ -322,3 +322,15 @@ it.effect.each(["Grind", "Later"] as const)(
       expect(yield* Effect.delay(at("late").Weigh({ ms: 0 }), "1 second")).toBe(1)
     }).pipe(onCluster),
 )
+
+it.effect("long reads stop one node at a time, and soon end when their client has given up", () =>
+  Effect.gen(function* () {
+    const at = yield* Mill.client
+    const read = (n: number) => Effect.ignore(at(`${n}`).Weigh({ ms: 4000 }))
+    yield* Effect.forkChild(Effect.forEach(Array(10).keys(), read, { concurrency: "unbounded" }))
+    const calls = yield* Effect.replicateEffect(Effect.delay(Effect.timed(at("healthy").Grind({ ms: 0 })), 500), 50)
+    expect(Math.max(...calls.map(([took]) => Duration.toMillis(took)))).toBeLessThan(4100)
+    weighings = 0
+    yield* Effect.sleep("20 seconds")
+    expect(weighings).toBe(0)
+  }).pipe(onCluster))

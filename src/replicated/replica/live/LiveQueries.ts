@@ -201,7 +201,8 @@ export class LiveQueries {
     const lastMs = this.probedMs.get(runnable.procedure) ?? nowMs - sliceMs / shareOfProbes
     const isDue = nowMs - lastMs >= costMs / shareOfProbes
     this.probedMs.set(runnable.procedure, isDue ? nowMs : lastMs)
-    if (isDue && run !== undefined) queries().soon(query, undefined, ({ exit }) => this.runs.probed(run, exit))
+    if (!isDue || run === undefined) return
+    queries().soon(query, undefined, ({ exit, obstacle }) => obstacle === undefined && this.runs.probed(run, exit))
   }
 
   private schedule(): void {
