@@ -140,7 +140,7 @@ export class Runner {
           fault: `in a worker, ${faultIn(payloads(), job.payload)}`,
         })
       }
-      return Effect.flatMap(this.attempt(job, lease, payload.value), (exit) => this.judge(job, exit))
+      return Effect.flatMap(this.attempt(job, lease, payload.value), (exit) => this.judge(job, lease, exit))
     })
     const guarded = Effect.scoped(Effect.andThen(limitBlocking(this.work), containing(decided)))
     return Effect.catchCause(guarded, (cause) => Effect.succeed(ended(failure(reasonOf(cause)))))
@@ -161,7 +161,7 @@ export class Runner {
     )
   }
 
-  private judge(job: Claimed, exit: Exit.Exit<unknown, unknown>): Effect.Effect<Conclusion> {
+  private judge(job: Claimed, lease: Lease, exit: Exit.Exit<unknown, unknown>): Effect.Effect<Conclusion> {
     if (Exit.isSuccess(exit)) return Effect.succeed(this.answer(job, Result.succeed(exit.value), null))
     const error = reasonOf(exit.cause)
     const failed = Cause.findErrorOption(exit.cause)
@@ -171,7 +171,7 @@ export class Runner {
     // As with `Effect.retry`, only errors are retried, and no defects.
     if (Option.isNone(failed) || Cause.hasDies(exit.cause)) return Effect.succeed(ended(failure(error)))
     const broken = (problem: string) => ended(failure(`its "retry" ${problem}, after this error: ${error}`))
-    const verdict = this.retries.decide(job.held.id, job.history, failed.value)
+    const verdict = this.retries.decide(job.held.id, job.history, failed.value).pipe(abandonedAfter(minStopTime, lease))
     return Effect.map(Effect.timeoutOption(verdict, Duration.max(this.work.timeout, minDecisionTime)), (found) => {
       if (Option.isNone(found)) return broken("took too long to decide")
       const { value: verdict } = found

@@ -153,3 +153,14 @@ for (
     expect((yield* textsOf("ann")).toSorted()).toEqual(["bad: Lost", ...Array(count).fill("good: done")])
   }, { services })
 }
+
+const undecided = probe((text) => text === "fails" ? Effect.fail("down") : Effect.void, {
+  concurrency: 1,
+  timeout: "1 second",
+  retry: Schedule.tap(Schedule.recurs(2), () => Effect.uninterruptible(Effect.never)),
+})
+inCluster("a step of a Schedule that cannot be interrupted ends its job, and frees its place", function* () {
+  yield* undecided.enqueue(["fails", "next"], { orderBy: 1 })
+  yield* Effect.sleep("75 seconds")
+  expect(yield* textsOf("ann")).toEqual([expect.stringContaining("took too long to decide"), "next: done"])
+}, { services: reporting(undecided.job) })
