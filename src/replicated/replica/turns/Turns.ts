@@ -129,6 +129,8 @@ export class Turns {
   private slow = { endMs: -Infinity, ms: 0, totalMs: 0 }
   /** The time that the log needs for a small batch. It falls at once, and rises slowly. */
   private usualLogMs = Infinity
+  /** When the latest short try was stopped. */
+  private triedMs = -Infinity
   /** Until when a ticket has the turn. */
   private turnEndsMs = -Infinity
   /** Since when the result of a slow run is on its way into the log, in parts. */
@@ -211,7 +213,7 @@ export class Turns {
   /** Notes a short try that was stopped. Quick work goes before the next one. */
   failedShortTry(runnable: Named): void {
     this.shortTries.fail(runnable)
-    this.turnEndsMs = Math.max(this.turnEndsMs, this.nowMs() + quietMs.minimum)
+    this.triedMs = this.nowMs()
   }
 
   /** A class has had a slow run that nobody foresaw. Its next run may be another, so all other work goes first. */
@@ -336,9 +338,11 @@ export class Turns {
   private beginMs(runnable: Runnable): number {
     const { endMs, ms } = this.slow
     const ownMs = Math.min(this.turnMsOf(runnable), this.overruns.allowedMs(runnable))
-    const quietAtMs = Math.max(endMs, this.activeMs(this.nowMs())) + Num.clamp(ms / 8, quietMs)
+    const activeMs = this.activeMs(this.nowMs())
+    const quietAtMs = Math.max(endMs, activeMs) + Num.clamp(ms / 8, quietMs)
     const settledMs = ms < deposingMs ? endMs : endMs + searchMs
     const pauseMs = this.shortTries.isNeeded(runnable) ? ownMs : Math.max(ownMs, Math.min(ms, briefMs))
-    return Math.max(this.turnEndsMs, settledMs, Math.min(endMs + pauseMs, quietAtMs))
+    const restedMs = Math.min(this.triedMs + 3 * shortTryMs, Math.max(this.triedMs, activeMs) + quietMs.minimum)
+    return Math.max(this.turnEndsMs, settledMs, restedMs, Math.min(endMs + pauseMs, quietAtMs))
   }
 }
