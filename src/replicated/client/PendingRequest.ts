@@ -51,6 +51,8 @@ export abstract class PendingRequest {
   lapse?(): void
   /** Notes that the node of an attempt is silent. Returns whether this request may be the cause, and must be waited for. */
   outwaitsSilence?(): boolean
+  /** Takes the answer to an attempt that the route has left. Only a read can use that. */
+  answerLate?(answer: Answer): void
   /** Sends it in another session, if that is safe and would help. Returns whether it has. */
   leaveFullSession?(): boolean
   /** Makes the request that cancels this one at the node, if there is one. */

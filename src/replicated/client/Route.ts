@@ -523,6 +523,10 @@ export class Link {
   private disconnect: (() => void) | undefined
   private cancelSlow: () => void = () => {}
   private asked = new InFlight<number, Asked>()
+  /** The reads that have moved on, by their ids here. The node may have fallen silent because it runs one of them. */
+  private readonly leftReads = new Map<number, PendingRequest>()
+  /** Whether it has stayed open for those since the last response. */
+  private hasLingered = false
   private lastId = 0
 
   constructor(transport: Transport, after: Timers["after"]) {
@@ -572,7 +576,7 @@ export class Link {
       silent: () => {
         if (isCurrent && this.isOpen) { for (const user of this.users) user.silent?.(this) }
       },
-      outwaitsSilence: () => isCurrent && this.outwaitsSilence(),
+      outwaitsSilence: () => isCurrent && (this.outwaitsSilence() || this.lingers()),
       lost: (problem) => {
         if (!isCurrent) return
         isCurrent = false
@@ -608,16 +612,20 @@ export class Link {
     if (cancellation !== undefined) this.send?.(cancellation)
   }
 
-  /** Drops the answers to all requests of a user, and returns the requests. */
+  /** Returns all requests of a user, and drops their answers, except for those of reads. */
   recall(by: LinkUser): ReadonlyArray<PendingRequest> {
     const recalled = [...this.asked.values()].flatMap(({ user, pending }) => user === by ? [pending] : [])
-    for (const pending of recalled) this.forget(pending)
+    for (const pending of recalled) {
+      if (pending.at !== undefined && pending.answerLate !== undefined) this.leftReads.set(pending.at.id, pending)
+      this.forget(pending)
+    }
     return recalled
   }
 
   /** Closes the link, and forgets the requests on it. */
   close(): void {
     this.asked.clear()
+    this.leftReads.clear()
     this.send = undefined
     this.settle()
     this.disconnect?.()
@@ -644,6 +652,13 @@ export class Link {
     return Array.from(this.asked.values(), ({ pending }) => pending.outwaitsSilence?.()).includes(true)
   }
 
+  /** A silent link stays open a little longer, once, if a read that has left it still has no answer. */
+  private lingers(): boolean {
+    if (this.hasLingered || this.leftReads.values().every(({ at, isOver }) => isOver || at?.link === this)) return false
+    for (const user of this.users) user.silent?.(this)
+    return this.hasLingered = true
+  }
+
   private markSlow(): void {
     this.hasFailed = true
     this.isSlow = true
@@ -658,6 +673,7 @@ export class Link {
 
   private take(response: Response): void {
     const asked = this.asked.get(response.id)
+    this.hasLingered = false
     // The caller has given up.
     if (asked === undefined) return this.takeLate(response)
     const { pending, user } = asked
@@ -669,6 +685,8 @@ export class Link {
   }
 
   private takeLate(response: Response): void {
+    if (response._tag === "Answered") this.leftReads.get(response.id)?.answerLate?.(response)
+    this.leftReads.delete(response.id)
     if (isLive(response)) return this.send?.(Unwatch({ id: response.id }))
     for (const user of this.users) user.late?.(this, response)
   }
@@ -676,6 +694,7 @@ export class Link {
   private lose(problem: string | TokenRefused): void {
     const { asked } = this
     this.asked = new InFlight()
+    this.leftReads.clear()
     this.hasFailed = !this.isOpen
     this.send = undefined
     this.lastProblem = this.isSlow && typeof problem === "string" ? problem : undefined

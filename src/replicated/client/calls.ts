@@ -286,6 +286,10 @@ export class PendingQuery extends CallerRequest<Answered, QueryError> {
     return { _tag: "Query", id, ...this.procedure, consistency: this.consistency }
   }
 
+  override answerLate(answer: Answer): void {
+    if (!this.isOver) this.answer(answer)
+  }
+
   protected take(answer: Answer): void {
     this.finish(answer._tag === "Answered" ? Effect.succeed(answer) : Effect.fail(queryErrorOf(answer, this.procedure)))
   }

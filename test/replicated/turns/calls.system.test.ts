@@ -334,3 +334,12 @@ it.effect("long reads stop one node at a time, and soon end when their client ha
     yield* Effect.sleep("20 seconds")
     expect(weighings).toBe(0)
   }).pipe(onCluster))
+
+it.effect.each([2500, 4500])(
+  "a read of %i ms gets the answer of its first run, although its node falls silent",
+  (ms) =>
+    Effect.gen(function* () {
+      const [took] = yield* Effect.timed((yield* Mill.client)("large").Weigh({ ms }))
+      expect(Duration.toMillis(took)).toBeLessThan(ms + 1000)
+    }).pipe(onCluster),
+)
