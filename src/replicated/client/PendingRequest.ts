@@ -143,7 +143,9 @@ export class InFlightLimiter {
   /** Waiting requests. Each has the number of answers at the time when its deadline was set. */
   private readonly waiting = new Map<QueuedRequest, number>()
   private answers = 0
-  /** Whether no answer has come since the last timeout. */
+  /** The requests with lower turns had begun before the latest answer came. */
+  private nextAtAnswer = 0
+  /** Whether a request has timed out, and no answer has come since it began. Otherwise only its actor may be slow. */
   private isStalled = false
   private isAdvancing = false
   private isClosed = false
@@ -172,6 +174,7 @@ export class InFlightLimiter {
   /** Notes that an answer has come. */
   answered(): void {
     this.answers++
+    this.nextAtAnswer = this.running.next
     this.isStalled = false
   }
 
@@ -191,7 +194,7 @@ export class InFlightLimiter {
    */
   extend(request: QueuedRequest): boolean {
     const answers = this.waiting.get(request)
-    if (answers === undefined) this.isStalled = true
+    if (request.turn !== undefined && request.turn >= this.nextAtAnswer) this.isStalled = true
     if (answers === undefined || answers === this.answers || this.isClosed) return false
     this.waiting.set(request, this.answers)
     this.deadlines.start(request)

@@ -343,3 +343,11 @@ it.effect.each([2500, 4500])(
       expect(Duration.toMillis(took)).toBeLessThan(ms + 1000)
     }).pipe(onCluster),
 )
+
+it.effect("requests for a slow actor that time out hold up no others of their client", () =>
+  Effect.gen(function* () {
+    const at = yield* Mill.client
+    yield* Effect.replicateEffect(Effect.forkScoped(Effect.forever(Effect.ignore(at("slow").Weigh({ ms: 200 })))), 100)
+    const reads = yield* Effect.replicateEffect(Effect.delay(Effect.timed(at("healthy").Weigh({ ms: 0 })), 500), 60)
+    expect(Math.max(...reads.map(([took]) => Duration.toMillis(took)))).toBeLessThan(300)
+  }).pipe(Effect.scoped, onCluster))
