@@ -64,7 +64,7 @@ export const contents: Contents = {
     { title: "Memory and disk" },
   ],
   "actors": [{ title: "Calls to actors" }, { title: "Messages, timers and idle actors" }],
-  "neighbours": [],
+  "neighbours": [{ title: "A healthy actor beside a bad neighbour", hasNotes: true }],
   "partitions": [{ title: "Simulated partitions" }, { title: "Real partitions" }, { title: "A real split" }],
   "live-queries": [{ title: "From a post to its reader" }, { title: "Many readers" }],
   "fail-over": [
