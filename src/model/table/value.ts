@@ -283,6 +283,7 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
     if (row !== undefined) this.#checkUnique(key, row, before, rows)
     rows.put(key, row, before)
     const next = new TableValue(this.#definition, rows, this.#source, this.#observer)
+    // The next look-up often checks that this row is gone.
     if (row === undefined) next.#foundKey = this.#foundKey
     next.#wasChangedInPlace = this.#wasChangedInPlace ||
       (before !== undefined && before.data === undefined && !Object.isFrozen(before.value) &&

@@ -267,9 +267,8 @@ export class Turns {
     const { costs, shortTries } = this
     if (costs.isKnownSlow(runnable)) return runnable.procedure
     const kind = shortTries.isNeeded(runnable) ? "short try" : "turn"
-    return `${kind} ${
-      costs.hasSlowSender(runnable) ? "of a slow sender" : costs.standingOf(runnable)
-    } ${runnable.procedure}`
+    const standing = costs.hasSlowSender(runnable) ? "of a slow sender" : costs.standingOf(runnable)
+    return `${kind} ${standing} ${runnable.procedure}`
   }
 
   /**

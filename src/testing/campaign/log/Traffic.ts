@@ -40,7 +40,7 @@ const maxRepeats = 4
 const slackBytes = 20_000
 
 /**
- * What a node of an idle cluster may send per second: heartbeats and their answers, and the ticks that end leases. In
+ * An idle node may send this much per second, for heartbeats, their answers, and the ticks that end leases. In
  * some protocols each node pings all others.
  */
 const idleBytesPerSecond = (nodes: number): number => Math.max(2500 * (nodes - 1), 10_000)
