@@ -11,6 +11,7 @@ import type { ReplicatedClient } from "../../replicated/client/ReplicatedClient.
 import { saysNoProcedure } from "../../replicated/wire/wording.ts"
 import { renewalMs, trustedMs } from "./limits.ts"
 import type { Held, Outcome, Source } from "./procedures.ts"
+import type { ReportWindow } from "./ReportWindow.ts"
 
 /** Most attempts have ended by then, and need no live query. */
 const watchAfterMs = 100
@@ -22,6 +23,7 @@ const lateReportMs = 300_000
 export interface Owner {
   readonly client: Effect.Success<Source["client"]>
   readonly live: Source["live"]
+  readonly reports: ReportWindow
 }
 
 /** Why an attempt must stop: its job no longer wants it, or another one may soon begin. */
@@ -64,7 +66,7 @@ export class Lease {
 
   /** Returns whether the attempt still had its lease. */
   report(outcome: Outcome): Effect.Effect<boolean, CallError> {
-    const { held, owner: { client } } = this
+    const { held, owner: { client, reports } } = this
     const call = Effect.catchTag(
       client._report({ ...held, outcome }),
       "Rejected",
@@ -74,7 +76,9 @@ export class Lease {
           ? Effect.as(client._finish({ entry: held.entry, id: held.id, ...outcome.ending }), true)
           : Effect.fail(error),
     )
-    return retryThroughOutage(call, () => this.leftMs > (outcome._tag === "Ended" ? -lateReportMs : 0))
+    if (outcome._tag !== "Ended") return retryThroughOutage(call, () => this.leftMs > 0)
+    const [actor] = held.entry
+    return retryThroughOutage(reports.send(actor, outcome.ending.result, call), () => this.leftMs > -lateReportMs)
   }
 
   private renewals(): Effect.Effect<Recall> {
