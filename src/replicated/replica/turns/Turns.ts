@@ -18,6 +18,7 @@ import { Costs, type Named, slowMs } from "./Costs.ts"
 import { FairQueue } from "./FairQueue.ts"
 import { briefMs, Overruns } from "./Overruns.ts"
 import { ShortTries, shortTryMs } from "./ShortTries.ts"
+import { SlowLanes } from "./SlowLanes.ts"
 
 /** How long a class runs before the others have a turn. */
 export const sliceMs = 10
@@ -54,9 +55,6 @@ const maxGivingWayMs = 50
 
 /** If a turn has not been used after this long, the next one begins. Its holder may be waiting for the log. */
 const turnMs = 250
-
-/** Rows that are due within this time have come together. */
-const togetherMs = 100
 
 /** A timer cannot wait for less. */
 const epsilonMs = 0.01
@@ -119,12 +117,11 @@ export class Turns {
   /** Whether calls or reads wait for the log. They will need the node again in a moment. Its replica sets this. */
   isAwaitingLog: () => boolean = () => false
   private readonly accounts = Record.map(shares, (terms) => new Account(terms))
+  private readonly lanes = new SlowLanes(this.costs, this.shortTries)
   private readonly tickets = new FairQueue<Ticket>({
-    procedureOf: ({ runnable }) => this.groupOf(runnable),
-    costOf: ({ runnable }) => this.turnMsOf(runnable),
+    procedureOf: ({ runnable }) => this.lanes.groupOf(runnable),
+    costOf: ({ runnable }) => this.lanes.turnMsOf(runnable),
   })
-  /** The end of the slow run before a request first asked for a turn. It asks again after a short try. */
-  private readonly cameAfterMs = new WeakMap<Named, number>()
   /** The latest slow run, and how long all have taken together. */
   private slow = { endMs: -Infinity, ms: 0, totalMs: 0 }
   /** The time that the log needs for a small batch. It falls at once, and rises slowly. */
@@ -206,7 +203,7 @@ export class Turns {
     this.costs.note(runnable, ms, hasEnded)
     this.shortTries.ran(runnable)
     if (ms < slowMs) return
-    if (hasEnded) this.cameAfterMs.delete(runnable)
+    if (hasEnded) this.lanes.forget(runnable)
     this.slow = { endMs: this.nowMs(), ms, totalMs: this.slow.totalMs + ms }
   }
 
@@ -231,7 +228,7 @@ export class Turns {
 
   /** Queues for a turn. */
   awaitTurn(ticket: Ticket): void {
-    this.tickets.push(this.laneOf(ticket.runnable), ticket)
+    this.tickets.push(this.lanes.laneOf(ticket.runnable, this.slow.endMs), ticket)
     if (this.cancelOffer === undefined) this.offerAfter(0)
   }
 
@@ -260,34 +257,6 @@ export class Turns {
     this.tickets.clear()
     this.cancelOffer?.()
     this.cancelOffer = undefined
-  }
-
-  /** These groups share the time for slow runs equally. */
-  private groupOf(runnable: Runnable): string {
-    const { costs, shortTries } = this
-    if (costs.isKnownSlow(runnable)) return runnable.procedure
-    const kind = shortTries.isNeeded(runnable) ? "short try" : "turn"
-    const standing = costs.hasSlowSender(runnable) ? "of a slow sender" : costs.standingOf(runnable)
-    return `${kind} ${standing} ${runnable.procedure}`
-  }
-
-  /**
-   * A burst shares one lane, so it does not keep other work waiting. An actor that is only suspected of being slow may be
-   * quick. So it shares a lane only with the suspects that have come at about the same time.
-   */
-  private laneOf(runnable: Runnable): string {
-    const { actor, cohort, isDue, sender } = runnable
-    if (this.costs.isKnownSlow(runnable)) return sender === undefined ? actor : `from ${sender}`
-    const group = this.groupOf(runnable)
-    if (this.costs.hasSlowSender(runnable)) return `${group} from ${sender}`
-    if (isDue) return `${group} due at ${Math.floor(Number(cohort) / togetherMs)}`
-    if (!this.cameAfterMs.has(runnable)) this.cameAfterMs.set(runnable, this.slow.endMs)
-    return `${group} of ${cohort} after ${this.cameAfterMs.get(runnable)}`
-  }
-
-  /** How long the next turn of a run is expected to take. */
-  private turnMsOf(runnable: Runnable): number {
-    return this.shortTries.isNeeded(runnable) ? shortTryMs : this.costs.of(runnable)
   }
 
   private waitMs(account: Account): number {
@@ -336,7 +305,7 @@ export class Turns {
   /** When the turn of a slow run may begin, unless more quick work comes first. */
   private beginMs(runnable: Runnable): number {
     const { endMs, ms } = this.slow
-    const ownMs = Math.min(this.turnMsOf(runnable), this.overruns.allowedMs(runnable))
+    const ownMs = Math.min(this.lanes.turnMsOf(runnable), this.overruns.allowedMs(runnable))
     const activeMs = this.activeMs(this.nowMs())
     const quietAtMs = Math.max(endMs, activeMs) + Num.clamp(ms / 8, quietMs)
     const settledMs = ms < deposingMs ? endMs : endMs + searchMs

@@ -1,0 +1,56 @@
+/**
+ * Sorts the runs that wait for a turn of their own into groups, and into lanes within those.
+ *
+ * @module
+ */
+import type { Runnable } from "../../machine/Runnable.ts"
+import type { Costs, Named } from "./Costs.ts"
+import { type ShortTries, shortTryMs } from "./ShortTries.ts"
+
+/** Rows that are due within this time have come together. */
+const togetherMs = 100
+
+export class SlowLanes {
+  /** The end of the slow run before a request first asked for a turn. It asks again after a short try. */
+  private readonly cameAfterMs = new WeakMap<Named, number>()
+  private readonly costs: Costs
+  private readonly shortTries: ShortTries
+
+  constructor(costs: Costs, shortTries: ShortTries) {
+    this.costs = costs
+    this.shortTries = shortTries
+  }
+
+  /** These groups share the time for slow runs equally. */
+  groupOf(runnable: Runnable): string {
+    const { costs, shortTries } = this
+    if (costs.isKnownSlow(runnable)) return runnable.procedure
+    const kind = shortTries.isNeeded(runnable) ? "short try" : "turn"
+    const standing = costs.hasSlowSender(runnable) ? "of a slow sender" : costs.standingOf(runnable)
+    return `${kind} ${standing} ${runnable.procedure}`
+  }
+
+  /**
+   * A burst shares one lane, so it does not keep other work waiting. An actor that is only suspected of being slow may be
+   * quick. So it shares a lane only with the suspects that have come at about the same time.
+   */
+  laneOf(runnable: Runnable, latestEndMs: number): string {
+    const { actor, cohort, isDue, sender } = runnable
+    if (this.costs.isKnownSlow(runnable)) return sender === undefined ? actor : `from ${sender}`
+    const group = this.groupOf(runnable)
+    if (this.costs.hasSlowSender(runnable)) return `${group} from ${sender}`
+    if (isDue) return `${group} due at ${Math.floor(Number(cohort) / togetherMs)}`
+    if (!this.cameAfterMs.has(runnable)) this.cameAfterMs.set(runnable, latestEndMs)
+    return `${group} of ${cohort} after ${this.cameAfterMs.get(runnable)}`
+  }
+
+  /** How long the next turn of a run is expected to take. */
+  turnMsOf(runnable: Runnable): number {
+    return this.shortTries.isNeeded(runnable) ? shortTryMs : this.costs.of(runnable)
+  }
+
+  /** A run has ended. If it comes again, as a live query does, it counts as new. */
+  forget(runnable: Named): void {
+    this.cameAfterMs.delete(runnable)
+  }
+}
