@@ -10,7 +10,7 @@ import { Timers } from "../internal/time/Timers.ts"
 import { askOnce, probe } from "../replicated/client/Discovery.ts"
 import { Unavailable } from "../replicated/client/errors.ts"
 import { expireAll } from "../replicated/client/PendingRequest.ts"
-import { Link } from "../replicated/client/Route.ts"
+import { Link } from "../replicated/client/Link.ts"
 import * as Catalogs from "../replicated/machine/catalog.ts"
 import {
   type AskStatus,

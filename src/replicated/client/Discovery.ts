@@ -13,7 +13,8 @@ import { Unavailable } from "./errors.ts"
 import { balancerRetryMs, maxBalancerRetries } from "./limits.ts"
 import { type Expiring, InternalRequest, type PendingRequest } from "./PendingRequest.ts"
 import type { NodeStatus } from "./ReplicatedClientService.ts"
-import type { Link, LinkUser, Route } from "./Route.ts"
+import type { Link, LinkUser } from "./Link.ts"
+import type { Route } from "./Route.ts"
 import type { Transport } from "./Transport.ts"
 
 /** Makes the transport to a node that a view names; `undefined` if the client does not need or understand its address. */

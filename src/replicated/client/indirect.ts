@@ -12,7 +12,7 @@ import { AskStatus, type Response } from "../wire/messages.ts"
 import type { TransportTo } from "./Discovery.ts"
 import { maxSpareAttempts } from "./limits.ts"
 import { InternalRequest } from "./PendingRequest.ts"
-import type { Link } from "./Route.ts"
+import type { Link } from "./Link.ts"
 import type { Listener, Transport } from "./Transport.ts"
 
 /** The head start of an attempt over the next. A firewall or a hung node may leave it without an answer. */

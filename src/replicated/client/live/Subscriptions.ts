@@ -15,7 +15,8 @@ import { type Answered, type Exit, type Request, type Response, Unwatch } from "
 import { type Procedure, queryErrorOf } from "../calls.ts"
 import type { QueryError } from "../errors.ts"
 import { type Answer, InternalRequest, PendingRequest } from "../PendingRequest.ts"
-import { Link, type Route } from "../Route.ts"
+import { Link } from "../Link.ts"
+import type { Route } from "../Route.ts"
 import type { LongWaits } from "../streams.ts"
 
 /** How many parts of rounds a node may send ahead. */

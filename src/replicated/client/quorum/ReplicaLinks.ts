@@ -16,7 +16,7 @@ import { vetted } from "../ClusterGuard.ts"
 import type { TokenRefused } from "../errors.ts"
 import { InternalRequest } from "../PendingRequest.ts"
 import type { ReplicatedClientService } from "../ReplicatedClientService.ts"
-import { Link, type LinkUser } from "../Route.ts"
+import { Link, type LinkUser } from "../Link.ts"
 import type { Listener, Transport } from "../Transport.ts"
 import type { ClientKeys } from "./ClientKeys.ts"
 

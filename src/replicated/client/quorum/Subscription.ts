@@ -9,7 +9,7 @@ import { Changed, type Invalid, type Response, Unavailable, Unwatch, Watch, Watc
 import { statements } from "../../wire/signed.ts"
 import { quorumOf, type Signatories } from "../../wire/Signatories.ts"
 import { maxUnconfirmedLength } from "../limits.ts"
-import type { Link } from "../Route.ts"
+import type { Link } from "../Link.ts"
 import type { ReplicaLinks } from "./ReplicaLinks.ts"
 
 interface Dependencies {
