@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Predicate, Schema } from "effect"
+import { Predicate, Result, Schema } from "effect"
 import { checkOptions } from "../../internal/options.ts"
 import { isObject } from "../../model/storable/freeze.ts"
 import { partAt, tablesIn } from "../../model/storable/Storable.ts"
@@ -11,7 +11,7 @@ import type { DueIndex } from "../../model/table/Definition.ts"
 import { compare, Cursor, type Key, spanOf } from "../../model/table/Key.ts"
 import { TableValue } from "../../model/table/value.ts"
 import { skippedMs } from "./limits.ts"
-import type { Any, Body, Call, DueHandler, DueOutcome, Stop, TurnOptions } from "./Service.ts"
+import type { Any, Body, Call, DueCall, DueHandler, DueOutcome, Stop, TurnOptions } from "./Service.ts"
 import { timeOf, type Timestamp } from "./Timestamp.ts"
 
 /** A table of a state, and the handler of its due rows. */
@@ -198,6 +198,12 @@ export class DueRows {
   rowsOf({ path }: DueTable): TableValue | undefined {
     const rows = partAt(this.state, path)
     return hasDueRows(rows) ? rows : undefined
+  }
+
+  /** The call that a row stands for. If its table's function throws, the handler will report a row that cannot be read. */
+  callOf({ key, table }: DueRow): DueCall | undefined {
+    const callOf = table.turns?.callOf
+    return callOf && Result.getOrUndefined(Result.try(() => callOf(this.rowsOf(table)?.get(key))))
   }
 
   /** Whether a row is still due at the time at which it was found. */

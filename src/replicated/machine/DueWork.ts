@@ -228,6 +228,8 @@ export class DueWork<Frame> {
   private runRow(row: DueRow, timestamp: Timestamp, frame: Frame): void {
     const [state, where] = [this.instance.state(), `${this.service.name}.${row.table.name}`]
     const overrun = this.instance.overrunIn(frame)
+    const stopped = overrun && this.rows.callOf(row)
+    const culprit = stopped ? `${stopped.service}.${stopped.procedure}` : where
     try {
       if (overrun !== undefined && (overrun.isUnhandled || row.table.turns?.onStop === undefined)) throw overrun
       const given = this.instance.stateIn(frame)
@@ -235,7 +237,7 @@ export class DueWork<Frame> {
       const frozen = state.validateAndFreeze(returned, this.instance.stateIn(frame))
       if (row.isLeftIn(frozen, given, timestamp)) throw new Error(stillDueProblem)
       if (!this.instance.commit(frozen, changes, frame)) this.rows.skip(row, timestamp.nowMs)
-      else if (overrun !== undefined) this.report(where, row, overrun)
+      else if (overrun !== undefined) this.report(culprit, row, overrun)
     } catch (defect) {
       this.rows.skip(row, timestamp.nowMs)
       this.report(where, row, defect)

@@ -1,5 +1,5 @@
 import { expect, it } from "@effect/vitest"
-import { Clock, Duration, Effect, Fiber, References, Schema } from "effect"
+import { Clock, Duration, Effect, Fiber, Logger, References, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { KeyValue, ReadOnly, ReplicatedService, Table, TimeLimit } from "@synod/synod"
 import { busyFor, TestCluster } from "@synod/synod/testing"
@@ -239,3 +239,15 @@ it.effect("the quick ones of many new owners do not wait for the slow ones that 
     expect(all.size).toBe(40)
     expect(all.get("39")!.atMs - addedMs).toBeLessThan(1500)
   }).pipe(on(InTurns)))
+
+it.effect("the log names the procedure of a row that was stopped", () =>
+  Effect.gen(function* () {
+    const lines: Array<string> = []
+    yield* Effect.flatMap(Plain.client, ({ Add }) => Add({ chores: [chore("patient", "endless", -1)] })).pipe(
+      Effect.andThen(Effect.sleep("30 seconds")),
+      Effect.provide(TestCluster.layer({ services: [InTurns], timeLimits: true })),
+      Effect.provide(Logger.layer([Logger.make(({ message }) => lines.push(String(message)))])),
+      Effect.provideService(References.MinimumLogLevel, "Warn"),
+    )
+    expect(lines.filter((line) => line.includes("defect"))).toEqual([expect.stringContaining("House.Long")])
+  }))

@@ -70,3 +70,16 @@ it("ever new actors whose runs turn out heavy do not keep a known heavy run wait
   })
   expect(served.filter((actor) => actor === "known")).toHaveLength(5)
 })
+
+it("after a short try that was stopped, the next turn waits for quick work", () => {
+  const timers: Array<() => void> = []
+  let [nowMs, offeredMs] = [0, NaN]
+  const after = (ms: number, task: () => void) => (timers.push(() => (nowMs += ms, task())), () => {})
+  const turns = new Turns({ nowMs: () => nowMs, after })
+  const runnable = { procedure: "Room.Post", actor: "first", limitMs: 5000 }
+  turns.isAwaitingLog = () => nowMs < 12
+  turns.failedShortTry(runnable)
+  turns.awaitTurn({ runnable: { ...runnable, actor: "second" }, offer: () => (offeredMs = nowMs, true) })
+  for (const timer of timers) timer()
+  expect(offeredMs).toBe(15)
+})

@@ -17,7 +17,6 @@ import type { DueRow } from "../../machine/DueRows.ts"
 import { DueScan } from "../../machine/DueScan.ts"
 import type { LeaderEvaluator } from "../../machine/LeaderEvaluator.ts"
 import { type Runnable, shortened } from "../../machine/Runnable.ts"
-import type { DueCall } from "../../machine/Service.ts"
 import type { ServiceInstance } from "../../machine/ServiceInstance.ts"
 import { Backlog } from "../turns/Backlog.ts"
 import { lightMs } from "../turns/Costs.ts"
@@ -306,7 +305,7 @@ export class Agenda {
 
   runnableOf(row: DueRow): Runnable {
     const { actor, sender } = this.ownersOf(row)
-    const call = this.callOf(row)
+    const call = this.rows.callOf(row)
     const procedure = call && this.evaluator.services.get(call.service)?.service.procedures.get(call.procedure)
     return {
       procedure: procedure?.fullName ?? this.whereOf(row),
@@ -320,17 +319,12 @@ export class Agenda {
     }
   }
 
-  /** If this function or the next one throws, the row has no owner. Its handler will report a row that cannot be read. */
+  /** If its table's function throws, the row has no owner. Its handler will report a row that cannot be read. */
   private ownersOf({ key, table: { turns } }: DueRow): Pick<Runnable, "actor" | "sender"> {
     const owners = turns && Result.getOrUndefined(Result.try(() => turns.ownersOf(key)))
     if (owners === undefined) return { actor: shortened(textOf(key)) }
     const [actor, sender] = owners
     return { actor: shortened(actor), sender: sender === undefined ? undefined : shortened(sender) }
-  }
-
-  private callOf({ key, table }: DueRow): DueCall | undefined {
-    const callOf = table.turns?.callOf
-    return callOf && Result.getOrUndefined(Result.try(() => callOf(this.rows.rowsOf(table)?.get(key))))
   }
 
   private whereOf({ table }: DueRow): string {
