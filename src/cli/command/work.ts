@@ -95,7 +95,7 @@ const partsOf = <State extends string>(kind: Kind<State>, load: Effect.Effect<{ 
   const overview = Command.make(`${group}s`, flags, (at) => run(at, (store, work) => work.printOverview(kind, store)))
     .pipe(
       withJson,
-      Command.withDescription(`Counts the ${piece}s of Effect's ${group}s by state, or shows and mends them`),
+      Command.withDescription(`Counts the ${piece}s of each ${group} by state, or shows and mends them`),
     )
   return { overview, list, purge, forOne, one, run }
 }
