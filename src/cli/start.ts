@@ -37,7 +37,7 @@ import { variableOf } from "../serve/settings/load.ts"
 import type { Member } from "../serve/settings/Member.ts"
 import type { Settings } from "../serve/settings/settings.ts"
 import { noPartitions, PartitionRefused } from "../services/partitions/contract.ts"
-import { endedByJob } from "../services/workers.ts"
+import { endedByJobCode } from "../services/workers.ts"
 import { clusterIn } from "../storage/sqlite/backup.ts"
 import { filesOf } from "../storage/sqlite/files.ts"
 import { ofOwnNodes } from "./cluster.ts"
@@ -242,13 +242,12 @@ const keysIn = Effect.fnUntraced(function* (directory: string, members: Readonly
   })
 })
 
-/** Prints the output of a process line by line, with the name of its node in front. Returns whether a job has ended it. */
-const printOutput = <E>(node: string, output: Stream.Stream<Uint8Array, E>): Effect.Effect<boolean, E, Stdio.Stdio> =>
+/** Prints the output of a process line by line, with the name of its node in front. */
+const printOutput = <E>(node: string, output: Stream.Stream<Uint8Array, E>): Effect.Effect<void, E, Stdio.Stdio> =>
   output.pipe(
     Stream.decodeText,
     Stream.splitLines,
-    Stream.tap((line) => printWords([`${node} │ ${line}`])),
-    Stream.runFold(() => false, (wasJob, line) => wasJob || line === endedByJob),
+    Stream.runForEach((line) => printWords([`${node} │ ${line}`])),
   )
 
 /** The signals that stop a program. */
@@ -279,12 +278,9 @@ const runNode = Effect.fnUntraced(function* (label: string, directory: string, e
   // Print everything that a node says until it has stopped. A second signal kills a node that takes too long.
   const said = yield* Effect.forkChild(printOutput(label, child.all), { uninterruptible: true })
   const stop = Effect.raceFirst(child.kill(), Effect.andThen(nextSignal, child.kill({ killSignal: "SIGKILL" })))
-  const wasJob = yield* Effect.onInterrupt(
-    Fiber.join(said),
-    () => Effect.andThen(Effect.ignore(stop), Fiber.await(said)),
-  )
-  const code = yield* Effect.option(child.exitCode)
-  return wasJob ? undefined : Option.getOrUndefined(code)
+  yield* Effect.onInterrupt(Fiber.join(said), () => Effect.andThen(Effect.ignore(stop), Fiber.await(said)))
+  const code = Option.getOrUndefined(yield* Effect.option(child.exitCode))
+  return code === endedByJobCode ? undefined : code
 }, Effect.scoped)
 
 /** Restarts a node that is killed, but not one that fails: it would fail again. */

@@ -49,6 +49,12 @@ class Child {
     return this.handle.pid
   }
 
+  /** Says how it has ended. */
+  get ending(): string {
+    const { exitCode, pid, signalCode } = this.handle
+    return `process ${pid} for jobs has ended with ${signalCode ?? `code ${exitCode}`}`
+  }
+
   /** Waits for its next heartbeat. */
   isAlive(withinMs: number): Effect.Effect<boolean> {
     return Effect.map(Effect.timeoutOption(Queue.take(this.events), withinMs), Option.contains("alive"))
@@ -86,7 +92,7 @@ export const make: (address: string) => Effect.Effect<Isolation["workInChild"], 
       yield* Effect.logInfo(`has started process ${child.pid} for jobs`)
       do child.assign([...jobs.keys()])
       while (yield* child.isAlive(silenceMs))
-      if (child.ended.isOpen()) return
+      if (child.ended.isOpen()) return yield* Effect.logInfo(child.ending)
       // An attempt that blocks may still succeed. But only one such child is kept, since it may use a whole processor.
       child.assign([])
       yield* FiberHandle.run(retired, Effect.onInterrupt(child.ended.await, () => child.stop))

@@ -13,8 +13,8 @@ export const TakesJobs: Context.Reference<boolean> = Context.Reference<boolean>(
   defaultValue: () => true,
 })
 
-/** What a process prints when a job ends it. The job has chosen the exit code, so only this tells a supervisor. */
-export const endedByJob = 'a job has called exit; "synod queues list" will show its lost attempt'
+/** The exit code of a command whose job has called exit. By convention, it means a fault in the software. */
+export const endedByJobCode = 70
 
 type Command = "serve" | "dev" | "work"
 

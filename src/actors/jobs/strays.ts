@@ -13,7 +13,7 @@ import { once } from "../../internal/memoize.ts"
 import { type Callback, wrapEmitters, wrapTimers } from "../../internal/private/denoCallbacks.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
-import { endedByJob } from "../../services/workers.ts"
+import { endedByJobCode, HostCommand } from "../../services/workers.ts"
 
 type Blame = (error: unknown) => void
 
@@ -80,9 +80,11 @@ const traced = (emit: Callback): Callback => {
   }
 }
 
-/** Otherwise nothing would say why the process has ended. */
+/** Otherwise nothing would say why the process has ended. With the job's own exit code, a supervisor might not restart it. */
 const onExit = (): void => {
-  if (current().getStore() !== undefined) console.error(endedByJob)
+  if (current().getStore() === undefined) return
+  console.error('a job has called exit; "synod queues list" will show its lost attempt')
+  if (listening?.isCommand === true) builtin("node:process").exitCode = endedByJobCode
 }
 
 const hearExit = (): () => void => {
@@ -122,13 +124,13 @@ const listen = (): () => void => {
   }
 }
 
-/** How many workers listen, and how to end that. */
-let listening: { count: number; readonly stop: () => void } | undefined
+/** How many workers listen, whether their process is a command of Synod, and how to stop. */
+let listening: { count: number; readonly isCommand: boolean; readonly stop: () => void } | undefined
 
 /** Catches such errors until the scope closes. */
 export const catchStrays: Effect.Effect<unknown, never, Scope.Scope> = Effect.acquireRelease(
-  Effect.sync(() => {
-    listening ??= { count: 0, stop: listen() }
+  Effect.map(HostCommand, (command) => {
+    listening ??= { count: 0, isCommand: command !== undefined, stop: listen() }
     listening.count++
     return listening
   }),

@@ -35,6 +35,7 @@ it("a job that always blocks, or always exits, costs one node of three, and othe
     const first = await whoPrints(/attempt 1 at/)
     give(await whoPrints(new RegExp(`${bug}: the job was lost 3 times`)), "quick")
     expect(await whoPrints(/quick: done/)).not.toBe(first)
+    if (bug === "exits") await whoPrints(/for jobs has ended with code 70/)
     // A node counts as stopped only once its children have closed its output too.
     await Promise.all(nodes.map((node, n) => node.stop(n === first ? "SIGKILL" : "SIGTERM")))
   }))

@@ -36,6 +36,7 @@ const Task = Job.make("Task", {
     yield* Effect.log(`attempt ${attempt} at ${text}`)
     if (text === "exits") return process.exit(1)
     if (text === "exits by Deno") return Deno.exit(3)
+    if (text === "exits with 0") return process.exit(0)
     if (text === "hangs") bugs.blocks?.(text)
     if (text === "quick" || attempt > 1) return
     yield* Effect.sleep(1)

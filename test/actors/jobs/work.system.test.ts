@@ -101,3 +101,12 @@ it.each(["exits", "exits by Deno"])("synod start restarts a node whose job %s", 
   await cluster.printed(/restarts in|not restarted/)
   expect(cluster.lines.join("\n")).toMatch(/a job has called exit[^]*restarts in a second/)
 })
+
+it("synod work fails if a job exits with 0, so that its supervisor restarts it", async () => {
+  const { address, give } = await startNode({ SYNOD_WORKERS: "none" })
+  await give("exits with 0")
+  expect(await output(program, ["work", "--nodes", address])).toMatchObject({
+    code: 70,
+    err: expect.stringContaining("a job has called exit"),
+  })
+})
