@@ -114,6 +114,8 @@ test("another service does not found a group again for a server on an empty disk
     yield* Effect.sleep("2 seconds")
     return format(yield* (yield* ViewService.client).Get({ group: "orders" }))
   }))
+  // Without a leader, both pings would wait, and either could be first.
+  yield* (yield* ViewService.client).Get({ group: "orders" })
   expect(yield* viewAfterRun).toBe(second)
   expect(yield* Effect.provide(viewAfterRun, yield* start)).toBe("no view yet")
 })
