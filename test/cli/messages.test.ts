@@ -101,7 +101,7 @@ it.live("the command line finds a timer of a running node, and discards it", () 
     const [directory, port] = [yield* (yield* FileSystem.FileSystem).makeTempDirectoryScoped(), freePorts()]
     const settings = { node: "a", members: `a=127.0.0.1:0:${port}`, secret: "a secret that is long enough", directory }
     yield* Layer.build(deployed({ ...settings, disk: "new" }, { services: [room(), inbox()] }))
-    const set = run((room) => room.timer("close", { at: 1e13 }).Run({ script: 0 }))
+    const set = run((room) => room.timer("close", { at: 1e13, every: "1 day" }).Run({ script: 0 }))
     yield* Effect.provide(set, WebSocketClient.layer({ urls: [`ws://127.0.0.1:${port}`] }))
     const messages = (...args: ReadonlyArray<string>) =>
       Effect.promise(() => command("messages", ...args, "--nodes", `127.0.0.1:${port}`))
@@ -109,7 +109,10 @@ it.live("the command line finds a timer of a running node, and discards it", () 
     expect(timer).toMatchObject({ kind: "timer", timer: "close", due: "2286-11-20T17:46:40.000Z" })
     expect(yield* messages("retry")).toMatchObject({ code: 1, err: expect.stringContaining("Give an id, or --type") })
     expect(yield* messages("retry", "--type", "Room")).toMatchObject({ code: 0, out: "0 messages tried again" })
-    expect(yield* messages("discard", timer.id)).toMatchObject({ code: 0, out: "the timer is discarded" })
+    expect(yield* messages("discard", timer.id)).toMatchObject({
+      code: 0,
+      out: "the timer is discarded, and will not repeat",
+    })
     expect((yield* messages("show", timer.id)).code).toBe(1)
   }).pipe(Effect.provideService(References.MinimumLogLevel, "None"), Effect.provide(NodeFileSystem.layer)))
 

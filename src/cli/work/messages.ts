@@ -218,5 +218,6 @@ export const retryAll = Effect.fnUntraced(function* (type: string) {
 export const discard = Effect.fnUntraced(function* (only: string | undefined, id: string) {
   const { entry, ...keeper } = yield* find(only, id)
   if (!(yield* (yield* clientOf(keeper))._discard({ entry: keyOf(entry) }))) return yield* gone(id)
-  yield* print({ discarded: 1 }, `the ${kindOf(entry)} is discarded`)
+  const more = entry.kind === "timer" && entry.everyMs !== undefined ? ", and will not repeat" : ""
+  yield* print({ discarded: 1 }, `the ${kindOf(entry)} is discarded${more}`)
 })
