@@ -23,6 +23,9 @@ const maxRestMs = 1000
 /** A worker with slow attempts waits up to this long before a claim, so that workers with fewer of them get their share. */
 const maxCourtesyMs = 20
 
+/** The head start that an outdated worker gives to others. */
+const headStartMs = 100
+
 /** A pause that has not ended so long after its date needs a claim to end it. */
 const overdueMs = 1000
 
@@ -69,6 +72,8 @@ export class Claimer {
   private held = 0
   private attemptMs = Infinity
   private wasTrial = false
+  /** When an outdated worker last found jobs ready. */
+  private lookedMs = -Infinity
   private readonly feeds: Feeds
   private readonly runner: Runner
   private readonly node: string | null
@@ -192,9 +197,18 @@ export class Claimer {
       const courtesyMs = Math.min(maxCourtesyMs, this.attemptMs / 10)
       const isQuick = courtesyMs < maxCourtesyMs / 4
       if (!isQuick && this.held > 0) yield* Effect.sleep(courtesyMs * this.held / this.runner.work.concurrency)
+      yield* this.giveWayIfOutdated()
       const count = () => Math.ceil(Math.max(0, this.room) / lines / (isQuick ? 1 : 2))
       yield* this.runner.trials.admit(Effect.suspend(() => this.claim(line, count(), "ready")))
     })
+  }
+
+  /** An outdated worker might always be the first at a job that only another can read. In a backlog, it does not wait. */
+  private giveWayIfOutdated(): Effect.Effect<void> {
+    if (!this.runner.isOutdated) return Effect.void
+    const earlierMs = this.lookedMs
+    this.lookedMs = monotonicMs(this.clock)
+    return this.lookedMs - earlierMs > 2 * headStartMs ? Effect.sleep(headStartMs) : Effect.void
   }
 
   /** It asks first, since a trial must not hold up its process for a partition that is down. */

@@ -87,6 +87,8 @@ const ended = (ending: Ending): Conclusion => ({ _tag: "Ended", ending })
 export class Runner {
   readonly work: Work
   readonly trials: Trials
+  /** Whether it has met a job that the nodes can read, and it cannot. */
+  isOutdated = false
   private readonly retries: Retries
   private readonly attempts: FiberSet.FiberSet<void, never>
 
@@ -134,16 +136,19 @@ export class Runner {
     const decided = Effect.suspend(() => {
       const { payloads } = this.work
       const payload = payloads().decode(JSON.parse(job.payload))
-      if (Exit.isFailure(payload)) {
-        return Effect.succeed<Conclusion>({
-          _tag: "Declined",
-          fault: `in a worker, ${faultIn(payloads(), job.payload)}`,
-        })
-      }
+      if (Exit.isFailure(payload)) return this.decline(job)
       return Effect.flatMap(this.attempt(job, lease, payload.value), (exit) => this.judge(job, lease, exit))
     })
     const guarded = Effect.scoped(Effect.andThen(limitBlocking(this.work), containing(decided)))
     return Effect.catchCause(guarded, (cause) => Effect.succeed(ended(failure(reasonOf(cause)))))
+  }
+
+  private decline({ payload }: Claimed): Effect.Effect<Conclusion> {
+    const fault = faultIn(this.work.payloads(), payload)
+    const warning = `this worker cannot read a job; restart it with the nodes' version: ${fault}`
+    const warn = this.isOutdated ? Effect.void : Effect.logWarning(shortened(warning))
+    this.isOutdated = true
+    return Effect.as(warn, { _tag: "Declined", fault: `in a worker, ${fault}` })
   }
 
   private attempt({ attempt, held: { id }, history }: Claimed, lease: Lease, payload: unknown) {

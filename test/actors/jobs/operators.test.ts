@@ -66,6 +66,13 @@ inCluster("a job that a worker cannot read is listed as stuck, and costs no atte
   expect([newer.events, yield* textsOf("ann")]).toEqual([["begin a 1", "end a 1"], ["a: done"]])
 }, { services: program })
 
+inCluster("a worker that cannot read a job lets another worker go first", function* () {
+  yield* startProcess("older", room([Job.make("Probe", { payload: Schema.Int, run: () => Effect.void })]))
+  yield* Effect.andThen(newer.enqueue(["b"]), Effect.sleep("2 seconds"))
+  yield* Effect.andThen(startProcess("newer", program[0]), Effect.sleep("5 seconds"))
+  expect(yield* textsOf("ann")).toEqual(["b: done"])
+}, { services: program })
+
 const large = probe((text) => Effect.succeed(text === "large" ? "値".repeat(350_000) : undefined))
 inCluster("a result that is too large ends its job once, and names the limit", function* () {
   yield* Effect.andThen(large.enqueue(["large", "next"], { orderBy: 1 }), Effect.sleep("1 second"))
