@@ -26,6 +26,7 @@ import { errorOf, watchOf } from "./Middleware.ts"
 import { BucketOf, type Placement, placementOf } from "./partitions/Placement.ts"
 import { programOf } from "./programOf.ts"
 import { Provided } from "./Provided.ts"
+import { isSurelyQuick } from "./quickSchemas.ts"
 import { partsOf } from "./schemaParts.ts"
 import type { Any, Body, Call, Deadlines, Fullness, Gauges, Outcome, Program, ProvidedByKey } from "./Service.ts"
 import { Layout } from "./transactions/Layout.ts"
@@ -69,6 +70,8 @@ export interface Procedure {
   readonly bucketOf?: BucketOf | undefined
   readonly timeLimitMs: number
   readonly payload: SchemaCodec.JsonCodec<unknown>
+  /** Whether no input can make the decoding of its payload slow. */
+  readonly hasQuickPayload: () => boolean
   readonly success: SchemaCodec.JsonCodec<unknown>
   /** Includes the errors of its middleware. */
   readonly error: SchemaCodec.JsonCodec<unknown>
@@ -124,7 +127,7 @@ export interface Timed {
 }
 
 /** Reports a bug of a service: a handler that threw, suspended, or did something else that it may not do. */
-export type OnDefect = (where: string, defect: unknown) => void
+export type OnDefect = (where: string, defect: unknown, outcome?: string) => void
 
 type Refuse = (problem: string) => Error
 
@@ -193,6 +196,7 @@ const procedureOf = (service: Any, rpc: Rpc.Any): Procedure => {
     bucketOf: Context.get(annotations, BucketOf),
     timeLimitMs: Duration.toMillis(timeLimit.value),
     payload: codec(payloadSchema, "its payload", (schema) => unshared(schema, parseOptionsOf(rpc))),
+    hasQuickPayload: () => isSurelyQuick(payloadSchema.ast),
     success: codec(successSchema, "its success"),
     error: codec(errorOf(rpc), "its error"),
     defect: defectOf(rpc),

@@ -11,6 +11,7 @@
  */
 import { Effect } from "effect"
 import { invariant, violated } from "../../internal/invariant.ts"
+import { nestsAtMost } from "../../model/Json.ts"
 import * as JsonLength from "../../model/JsonLength.ts"
 import { type Answer, type Call, Close, decoded, type Entry, KeepAlive, Open } from "../machine/Batch.ts"
 import { recognise } from "../machine/callers/repeats.ts"
@@ -25,6 +26,7 @@ import { payloadLength } from "../wire/frames.ts"
 import { isOfFeed } from "../wire/live.ts"
 import * as Members from "../wire/members.ts"
 import { deferred } from "../machine/transactions/Scheduler.ts"
+import { maxDepth } from "../wire/limits.ts"
 import * as messages from "../wire/messages.ts"
 import { isOfOperator } from "../wire/rows.ts"
 import * as Transactions from "../wire/transactions.ts"
@@ -38,7 +40,15 @@ import { Feed, type FeedParts } from "./live/Feed.ts"
 import { Reader } from "./live/Runs.ts"
 import { MiddlewareCalls, type MiddlewareParts } from "./MiddlewareCalls.ts"
 import { admitOperator, type OperatorParts } from "./operatorRequests.ts"
-import { type Accepted, checkPayload, problemWithIndexes, refusalOfGrowth, responseTo } from "./payloads.ts"
+import {
+  type Accepted,
+  type Checked,
+  checkPayload,
+  problemWithIndexes,
+  refusalOfGrowth,
+  responseTo,
+} from "./payloads.ts"
+import { payloadChecksOf } from "./turns/PayloadChecks.ts"
 import type { Queries, Reading } from "./Queries.ts"
 import { type Requester, type Respond, Subscriptions } from "./Requester.ts"
 import type { Outcome } from "./RequestQueue.ts"
@@ -49,7 +59,11 @@ import type { CommonServices } from "./versions.ts"
 import type { Waiters } from "./Waiters.ts"
 
 export interface ClientParts
-  extends Omit<MiddlewareParts, "feed">, FeedParts, OperatorParts, Pick<Core, "seed" | "meter"> {
+  extends
+    Omit<MiddlewareParts, "feed">,
+    FeedParts,
+    OperatorParts,
+    Pick<Core, "seed" | "meter" | "timers" | "hostClock"> {
   /** By service. */
   readonly guards: ReadonlyMap<string, Guards>
   readonly commonServices: CommonServices
@@ -185,7 +199,33 @@ export class ClientConnection implements Connection {
   }
 
   private accept(request: Invocation, requester: Requester, guard?: Guard): void {
-    const accepted = checkPayload(this.with.machine, request)
+    const { hostClock, machine, timers } = this.with
+    const located = machine.find(request.service, request.procedure)
+    const checks = typeof located === "string" ? undefined : payloadChecksOf(located.procedure, timers, hostClock)
+    if (checks === undefined || !nestsAtMost(request.payload, maxDepth)) {
+      return this.take(request, checkPayload(machine, request), requester, guard)
+    }
+    checks.submit({
+      payload: request.payload,
+      client: `${this.number}`,
+      run: () => this.isClosed ? { problem: "its connection is closed" } : checkPayload(machine, request),
+      onParked: () => this.onParked(request.id),
+      onEnd: (checked) => {
+        const refusal = this.lateRefusalOf(request, guard)
+        return refusal === undefined ? this.take(request, checked, requester, guard) : requester.respond(refusal)
+      },
+    })
+  }
+
+  /** Things may have changed while a request has waited for its check. */
+  private lateRefusalOf(request: Invocation, guard?: Guard): messages.Response | undefined {
+    const why = this.with.unavailable()
+    return why === undefined
+      ? guard && this.middleware.refusalOf(request)
+      : messages.Unavailable({ id: request.id, why })
+  }
+
+  private take(request: Invocation, accepted: Checked, requester: Requester, guard?: Guard): void {
     if (accepted.problem !== undefined) {
       return requester.respond(messages.Invalid({ id: request.id, problem: accepted.problem }))
     }

@@ -89,8 +89,7 @@ export const problemOfFailure = (
 export interface Endpoint {
   readonly rpc: Rpc.AnyWithProps
   readonly isReadOnly: boolean
-  /** Checks a payload; `undefined` if the procedure takes none. */
-  readonly decode: SchemaCodec.SchemaCodec<unknown>["decode"] | undefined
+  readonly procedure: Procedure
   /** The Schema of the body: for an actor, that of its handler's payload. `undefined` if it takes none. */
   readonly body: Schema.Top | undefined
   /** The status of a success. */
@@ -132,10 +131,10 @@ const bodyOf = (rpc: Rpc.AnyWithProps): Schema.Top | undefined => {
   return SchemaAST.isVoid(schema.ast) ? undefined : schema
 }
 
-const endpointOf = (service: string, rpc: Rpc.AnyWithProps, { isReadOnly, payload }: Procedure): Endpoint => ({
+const endpointOf = (service: string, rpc: Rpc.AnyWithProps, procedure: Procedure): Endpoint => ({
   ...guardedOf(service, rpc),
-  isReadOnly,
-  decode: SchemaAST.isVoid(rpc.payloadSchema.ast) ? undefined : payload.decode,
+  isReadOnly: procedure.isReadOnly,
+  procedure,
   body: bodyOf(rpc),
   status: successStatusOf(rpc.successSchema),
   failures: failuresOf(service, rpc.errorSchema, failureStatus),

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Cause, Context, Effect, Exit, type Layer, Predicate, Result, Schema, Stream } from "effect"
+import { Cause, Clock, Context, Effect, Exit, type Layer, Predicate, Result, Schema, Stream } from "effect"
 import * as OpenApi from "effect/http-api/OpenApi"
 import * as HttpRouter from "effect/http/HttpRouter"
 import { HttpServerRequest, ParsedSearchParams } from "effect/http/HttpServerRequest"
@@ -11,6 +11,7 @@ import * as HttpServerResponse from "effect/http/HttpServerResponse"
 import * as ProblemDetails from "effect/http/ProblemDetails"
 import { invariant, violated } from "../../internal/invariant.ts"
 import { messageOf } from "../../internal/messageOf.ts"
+import { Timers } from "../../internal/time/Timers.ts"
 import type { ActorKey } from "../../model/ActorKey.ts"
 import { nestsAtMost } from "../../model/Json.ts"
 import { Unavailable } from "../../replicated/client/errors.ts"
@@ -19,6 +20,7 @@ import type { ReplicatedClientService } from "../../replicated/client/Replicated
 import { keysOf, keysOfService } from "../../replicated/machine/annotations.ts"
 import { routingOf } from "../../replicated/machine/partitions/Placement.ts"
 import type { Any } from "../../replicated/machine/Service.ts"
+import { type Finding, payloadChecksOf } from "../../replicated/replica/turns/PayloadChecks.ts"
 import type { DirectResponse, HeaderFields } from "../../replicated/wire/http.ts"
 import { maxDepth } from "../../replicated/wire/limits.ts"
 import type * as messages from "../../replicated/wire/messages.ts"
@@ -98,19 +100,33 @@ const mismatchOfActor = (fault: string): string => {
   return `the ${what} does not match its Schema: ${own}`
 }
 
-/** The replicas check the payload too, but their refusal does not say whether the caller is at fault. */
-const payloadFor = ({ endpoint: { body, decode }, key }: Target, given: Schema.Json): Payload => {
-  if (decode === undefined) return isEmpty(given) ? Result.succeed(null) : takesNone
-  if (key !== undefined && body === undefined && !isEmpty(given)) return takesNone
-  const json = key === undefined ? given : { key, payload: body === undefined ? null : given }
+const payloadFor = ({ endpoint: { body }, key }: Target, given: Schema.Json): Payload => {
+  if (body === undefined && !isEmpty(given)) return takesNone
+  const payload = body === undefined ? null : given
+  const json = key === undefined ? payload : { key, payload }
   if (!nestsAtMost(json, maxDepth)) {
     return badPayload(`the payload nests deeper than ${maxDepth} levels: make it flatter`)
   }
-  const decoded = decode(json)
-  if (Exit.isSuccess(decoded)) return Result.succeed(json)
-  const fault = `${Cause.prettyErrors(decoded.cause)[0]?.message}`
-  return badPayload(key === undefined ? `the payload does not match its Schema: ${fault}` : mismatchOfActor(fault))
+  return Result.succeed(json)
 }
+
+const mismatchOf = ({ endpoint, key }: Target, payload: Schema.Json): Finding => {
+  const decoded = endpoint.procedure.payload.decode(payload)
+  if (Exit.isSuccess(decoded)) return {}
+  const fault = `${Cause.prettyErrors(decoded.cause)[0]?.message}`
+  return { problem: key === undefined ? `the payload does not match its Schema: ${fault}` : mismatchOfActor(fault) }
+}
+
+/** The replicas check the payload too, but their refusal does not say whether the caller is at fault. */
+const check = (target: Target, payload: Schema.Json, { guest = "" }: Access): Effect.Effect<Finding> =>
+  Effect.withFiber((fiber) => {
+    const checks = payloadChecksOf(target.endpoint.procedure, fiber.getRef(Timers), fiber.getRef(Clock.Clock))
+    const run = () => mismatchOf(target, payload)
+    if (checks === undefined) return Effect.sync(run)
+    return Effect.callback((resume) =>
+      checks.submit({ payload, client: guest, run, onEnd: (finding) => resume(Effect.succeed(finding)) })
+    )
+  })
 
 const responseTo = (
   service: string,
@@ -146,14 +162,19 @@ const call = (
     ...routingOf(rpc),
     ...callerOf(rpc, access, headers),
   }
-  return Effect.match(
-    isReadOnly
-      ? Effect.map(client.query(asked, "linearizable"), ({ exit }) => exit)
-      : callWithKey(client, versions, asked, headers),
-    {
-      onFailure: clusterResponseOf,
-      onSuccess: (exit) => responseTo(service, endpoint, exit),
-    },
+  const ask = () =>
+    Effect.match(
+      isReadOnly
+        ? Effect.map(client.query(asked, "linearizable"), ({ exit }) => exit)
+        : callWithKey(client, versions, asked, headers),
+      {
+        onFailure: clusterResponseOf,
+        onSuccess: (exit) => responseTo(service, endpoint, exit),
+      },
+    )
+  return Effect.flatMap(
+    check(target, payload.success, access),
+    ({ problem }) => problem === undefined ? ask() : Effect.succeed(ProblemDetails.toResponse(blank(400, problem))),
   )
 }
 

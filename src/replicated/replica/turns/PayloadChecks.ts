@@ -1,0 +1,121 @@
+/**
+ * Checks the payloads of one procedure under a time limit. A node does that as a request arrives, before any turn, and a pattern
+ * that backtracks can take years over a short text.
+ *
+ * A stop puts the procedure on probation, so the full limit is lost only once. After each slow check, further ones wait for a
+ * moment, and then their owners take turns.
+ *
+ * @module
+ */
+import { type Clock, Option, type Schema } from "effect"
+import { memoize } from "effect/Function"
+import { monotonicMs } from "../../../internal/time/monotonicMs.ts"
+import type { Timers } from "../../../internal/time/Timers.ts"
+import * as JsonLength from "../../../model/JsonLength.ts"
+import { partAt } from "../../../model/storable/Storable.ts"
+import type { Procedure } from "../../machine/Procedure.ts"
+import { briefMs } from "./Overruns.ts"
+import { shortTryMs } from "./ShortTries.ts"
+
+/** A check gets this part of its procedure's time limit, and at least a second. */
+const fullLimit = { share: 1 / 5, minimumMs: 1000 }
+
+/** For so many characters, it gets a millisecond more. */
+const charactersPerMs = 1024
+
+const probationMs = 3_600_000
+const restMs = 20
+
+/** What a check has found. */
+export interface Finding {
+  readonly problem?: string
+}
+
+/** A payload to check. It must not nest too deeply. */
+export interface Check<A extends Finding> {
+  readonly payload: Schema.Json
+  /** Whose turn it takes, unless it is for an actor. */
+  readonly client: string
+  readonly run: () => A
+  readonly onEnd: (finding: A | Required<Finding>) => void
+  /** Called if it has to wait. */
+  readonly onParked?: () => void
+}
+
+const tooSlow = {
+  problem:
+    "checking the payload against its Schema took too long; look for a pattern that backtracks, or a slow filter",
+}
+
+type Dependencies = Required<Pick<Timers, "after" | "clock" | "within">>
+
+export class PayloadChecks {
+  private readonly lanes = new Map<string, Array<() => void>>()
+  /** The owners of those lanes, the next one last. A new one goes first, so it does not queue with an earlier burst. */
+  private readonly order: Array<string> = []
+  private isResting = false
+  private probationEndsMs = -Infinity
+  /** About the longest that a valid payload has taken lately. */
+  private usualMs = 0
+  private readonly procedure: Procedure
+  private readonly with: Dependencies
+
+  constructor(procedure: Procedure, dependencies: Dependencies) {
+    this.procedure = procedure
+    this.with = dependencies
+  }
+
+  /** Runs a check now, or in its turn. */
+  submit<A extends Finding>(check: Check<A>): void {
+    const task = () => check.onEnd(this.run(check))
+    if (!this.isResting && this.lanes.size === 0) return task()
+    const owner = this.procedure.actorKeys ? JSON.stringify([partAt(check.payload, ["key"])]) : check.client
+    const lane = this.lanes.get(owner)
+    if (lane === undefined) {
+      this.lanes.set(owner, [task])
+      this.order.push(owner)
+    } else lane.push(task)
+    check.onParked?.()
+  }
+
+  private run<A extends Finding>({ payload, run }: Check<A>): A | Required<Finding> {
+    const { clock, within } = this.with
+    const beginMs = clock()
+    const shortMs = shortTryMs + 2 * this.usualMs + JsonLength.of(payload) / charactersPerMs
+    const fullMs = shortMs + Math.max(fullLimit.minimumMs, fullLimit.share * this.procedure.timeLimitMs)
+    const first = within(beginMs < this.probationEndsMs ? shortMs : fullMs, run)
+    // The first stop may be the fault of a busy machine.
+    const finding = Option.getOrElse(Option.orElse(first, () => within(shortMs, run)), () => tooSlow)
+    const ms = clock() - beginMs
+    if (finding.problem === undefined) this.usualMs = Math.max(Math.min(ms, fullLimit.minimumMs), 0.9 * this.usualMs)
+    else if (finding === tooSlow || ms >= briefMs) this.probationEndsMs = beginMs + probationMs
+    if (ms >= shortTryMs) this.rest()
+    return finding
+  }
+
+  private rest(): void {
+    this.isResting = true
+    this.with.after(restMs, () => this.resume())
+  }
+
+  private resume(): void {
+    this.isResting = false
+    for (let owner; !this.isResting && (owner = this.order.pop()) !== undefined;) {
+      const task = this.lanes.get(owner)?.shift()
+      if (task === undefined) this.lanes.delete(owner)
+      else this.order.unshift(owner)
+      task?.()
+    }
+  }
+}
+
+const ofNode = memoize((_: Timers) => new WeakMap<Procedure, PayloadChecks>())
+
+/** The checks of a procedure at the node with these timers; `undefined` if they need no limit, or can have none. */
+export const payloadChecksOf = (procedure: Procedure, timers: Timers, host: Clock.Clock): PayloadChecks | undefined => {
+  if (timers.within === undefined || procedure.hasQuickPayload()) return undefined
+  const { after, clock = () => monotonicMs(host), within } = timers
+  const checks = ofNode(timers).get(procedure) ?? new PayloadChecks(procedure, { after, clock, within })
+  ofNode(timers).set(procedure, checks)
+  return checks
+}

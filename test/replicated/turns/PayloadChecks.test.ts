@@ -1,0 +1,78 @@
+import { expect, it } from "@effect/vitest"
+import { Duration, Effect, Fiber, References, Schema } from "effect"
+import { Rpc, RpcGroup } from "effect/rpc"
+import { Actor } from "@synod/synod"
+import { busyFor, TestCluster } from "@synod/synod/testing"
+import { isSurelyQuick } from "../../../src/replicated/machine/quickSchemas.ts"
+
+const formOf = (ms: Schema.Codec<number>) =>
+  Actor.make("Form", { key: Schema.String, rpcs: RpcGroup.make(Rpc.make("Send", { payload: { ms } })) })
+
+/** Only the nodes have the check. It takes `ms`, or for ever if that is negative. */
+const Form = formOf(Schema.Int)
+const Checked = Schema.Int.check(Schema.makeFilter((ms) => (busyFor(ms < 0 ? Infinity : ms), true)))
+const server = Actor.implement(formOf(Checked), { handlers: { Send: () => Effect.void } })
+
+const send = (key: string, ms: number) => Effect.flatMap(Form.client, (form) => form(key).Send({ ms }))
+const msOf = <E, R>(call: Effect.Effect<unknown, E, R>) =>
+  Effect.map(Effect.timed(call), ([took]) => Duration.toMillis(took))
+
+/** A stop may cost its node the lead, and each node learns by itself. */
+const teachAllNodes = Effect.replicateEffect(Effect.andThen(Effect.flip(send("bad", -1)), Effect.sleep("2 seconds")), 3)
+
+const onCluster = <A, E, R>(test: Effect.Effect<A, E, R>) =>
+  Effect.andThen(send("healthy", 0), test).pipe(
+    Effect.provide(TestCluster.layer({ services: [server], timeLimits: true })),
+    Effect.provideService(References.MinimumLogLevel, "None"),
+  )
+
+it.effect("an endless check refuses its call, and costs a second only once per node", () =>
+  onCluster(Effect.gen(function* () {
+    const [took, error] = yield* Effect.timed(Effect.flip(send("bad", -1)))
+    expect(error).toMatchObject({ _tag: "Rejected", problem: expect.stringContaining("took too long") })
+    expect(Duration.toSeconds(took)).toBeLessThan(3.5)
+    yield* teachAllNodes
+    expect(yield* msOf(Effect.flip(send("worse", -2)))).toBeLessThan(150)
+  })))
+
+it.effect.each(["one actor", "many actors"])(
+  "a healthy call passes a burst of endless checks for %s",
+  (spread) =>
+    onCluster(Effect.gen(function* () {
+      yield* teachAllNodes
+      const bad = (n: number) => Effect.flip(send(spread === "one actor" ? "bad" : `bad ${n}`, -1))
+      const burst = yield* Effect.forkChild(Effect.forEach(Array(80).keys(), bad, { concurrency: "unbounded" }))
+      yield* Effect.sleep(200)
+      expect(yield* msOf(send("healthy", 0))).toBeLessThan(150)
+      expect(new Set((yield* Fiber.join(burst)).map(({ _tag }) => _tag))).toEqual(new Set(["Rejected"]))
+    })),
+)
+
+it.effect("a check that is always slow still passes after an endless one", () =>
+  onCluster(Effect.gen(function* () {
+    yield* send("healthy", 80)
+    yield* teachAllNodes
+    expect(yield* Effect.isSuccess(send("healthy", 80))).toBe(true)
+  })))
+
+const matching = (pattern: RegExp) => Schema.String.check(Schema.isPattern(pattern))
+const Words = matching(/^(\w+\s?)*$/)
+
+it.for(
+  [
+    [
+      "plain fields",
+      true,
+      Schema.Struct({ a: Schema.Natural, b: Schema.Array(Schema.NonEmptyString), c: Schema.Json }),
+    ],
+    ["one repeated class", true, matching(/^[a-z0-9_-]{1,32}$/)],
+    ["nested repeats", false, Schema.Struct({ a: Schema.NullOr(Schema.Array(Words)) })],
+    ["adjacent repeats", false, matching(/^\w*\w*$/)],
+    ["a repeat without an anchor", false, matching(/\s+$/)],
+    ["a pattern for keys", false, Schema.Record(Words, Schema.Int)],
+    ["a function", false, Checked],
+    ["a transformation", false, Schema.fromJsonString(Schema.Int)],
+  ] as const,
+)("a Schema with %s is surely quick: %s", ([, isQuick, schema]) => {
+  expect(isSurelyQuick(schema.ast)).toBe(isQuick)
+})
