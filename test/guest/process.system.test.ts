@@ -25,7 +25,7 @@ it.each(hosts)("on $host, Synod changes only how the process ends", async ({ com
   expect(JSON.parse(report)).toEqual({
     importing: [],
     client: [],
-    main: ends.map((event) => `listeners of ${event}`),
+    main: [...ends, "uncaughtExceptionMonitor"].map((event) => `listeners of ${event}`),
     users: ["ada", "bob"],
     planted: [
       "whether Effect compiles every Schema",

@@ -1,23 +1,21 @@
 /**
- * Catches the errors that escape from an attempt: a promise that it forgets to await, or a throw in one of its callbacks. They would
- * end the process. The host's asynchronous context says which attempt has caused one, and all other errors take their usual way.
- *
- * A promise has the context in which it fails, which may be that of a connection pool. So while attempts run, and for a while
+ * Ends an attempt with the first error that escapes from it. `internal/strays.ts` catches those. While attempts run, and for a while
  * afterwards, an unhandled rejection without a known cause is only logged.
  *
  * @module
  */
 import { Cause, Clock, Context, Deferred, Effect, Fiber, type Scope } from "effect"
 import { builtin } from "../../internal/builtin.ts"
-import { once } from "../../internal/memoize.ts"
-import { type Callback, wrapEmitters, wrapTimers } from "../../internal/private/denoCallbacks.ts"
+import { type Callback, wrapEmitters } from "../../internal/private/denoCallbacks.ts"
+import * as Strays from "../../internal/strays.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import { endedByJobCode, HostCommand } from "../../services/workers.ts"
 
-type Blame = (error: unknown) => void
+type Blame = Strays.Blame
 
-const current = once(() => new (builtin("node:async_hooks").AsyncLocalStorage)<Blame | undefined>())
+/** The blames of attempts, and whether their process is a command of Synod. */
+const attempts = new WeakMap<Blame, { readonly isInCommand: boolean }>()
 
 /** How long after its end an attempt may still be the cause of a rejection. */
 const afterwardsMs = 60_000
@@ -31,16 +29,10 @@ let ofEvent: { readonly error: unknown; readonly blame: Blame } | undefined
 
 const blameOfEvent = (error: unknown): Blame | undefined => ofEvent?.error === error ? ofEvent?.blame : undefined
 
-/** A listener for uncaught exceptions would keep all of them from ending the process. So there is one only for an attempt's. */
-const monitor = (error: unknown, origin: string): void => {
-  const mayBeOfJob = origin === "unhandledRejection" && (running > 0 || latest?.isRecent() === true)
-  const blame = current().getStore() ?? blameOfEvent(error) ?? (mayBeOfJob ? latest?.log : undefined)
-  if (blame === undefined) return
-  builtin("node:process").once("uncaughtException", () => {})
-  blame(error)
+const fallback: Strays.Fallback = (error, isRejection) => {
+  const mayBeOfJob = isRejection && (running > 0 || latest?.isRecent() === true)
+  return blameOfEvent(error) ?? (mayBeOfJob ? latest?.log : undefined)
 }
-
-const unattributed = "a promise has failed, and nobody awaits it; it may belong to a job, so the process goes on"
 
 const count = (change: number): Effect.Effect<void> =>
   Effect.map(Effect.context<never>(), (context) => {
@@ -49,26 +41,13 @@ const count = (change: number): Effect.Effect<void> =>
     running += change
     latest = {
       isRecent: () => monotonicMs(clock) < untilMs,
-      log: (error) => Effect.runForkWith(context)(Effect.logError(unattributed, Cause.die(error))),
+      log: (error) => Effect.runForkWith(context)(Strays.logRejection(error, "a job")),
     }
   })
 
-/** Deno leaves the context of a timer before it reports what that has thrown. */
-const guarded = (callback: Callback): Callback => {
-  const blame = current().getStore()
-  if (blame === undefined) return callback
-  return function (...given) {
-    try {
-      return Reflect.apply(callback, this, given)
-    } catch (error) {
-      blame(error)
-    }
-  }
-}
-
 /** The events of sockets and pipes may come in no context, so they count for the attempt that has made their emitter. */
 const traced = (emit: Callback): Callback => {
-  const blame = current().getStore()
+  const blame = Strays.currentBlame()
   if (blame === undefined) return emit
   return function (...given) {
     try {
@@ -82,9 +61,11 @@ const traced = (emit: Callback): Callback => {
 
 /** Otherwise nothing would say why the process has ended. With the job's own exit code, a supervisor might not restart it. */
 const onExit = (): void => {
-  if (current().getStore() === undefined) return
+  const blame = Strays.currentBlame()
+  const attempt = blame && attempts.get(blame)
+  if (attempt === undefined) return
   console.error('a job has called exit; "synod queues list" will show its lost attempt')
-  if (listening?.isCommand === true) builtin("node:process").exitCode = endedByJobCode
+  if (attempt.isInCommand) builtin("node:process").exitCode = endedByJobCode
 }
 
 const hearExit = (): () => void => {
@@ -102,7 +83,7 @@ const hearUnload = (): () => void => {
 const guardSignals = (): () => void => {
   const original = AbortSignal.timeout
   const timeout = AbortSignal.timeout = (ms) => {
-    if (current().getStore() === undefined || !(ms >= 0 && ms < 2 ** 31)) return original.call(AbortSignal, ms)
+    if (Strays.currentBlame() === undefined || !(ms >= 0 && ms < 2 ** 31)) return original.call(AbortSignal, ms)
     const controller = new AbortController()
     const abort = () => controller.abort(new DOMException("The operation was aborted due to timeout", "TimeoutError"))
     builtin("node:timers").setTimeout(abort, ms).unref()
@@ -113,45 +94,25 @@ const guardSignals = (): () => void => {
   }
 }
 
-const listen = (): () => void => {
-  const process = builtin("node:process").on("uncaughtExceptionMonitor", monitor)
-  const wrapped = "Deno" in globalThis
-    ? [...wrapTimers(guarded), wrapEmitters(traced), guardSignals(), hearUnload()]
-    : [hearExit()]
-  return () => {
-    process.off("uncaughtExceptionMonitor", monitor)
-    for (const undo of wrapped) undo()
-  }
-}
-
-/** How many workers listen, whether their process is a command of Synod, and how to stop. */
-let listening: { count: number; readonly isCommand: boolean; readonly stop: () => void } | undefined
+const ownHooks = Strays.sharedHooks(() => [
+  Strays.addFallback(fallback),
+  ..."Deno" in globalThis ? [wrapEmitters(traced), guardSignals(), hearUnload()] : [hearExit()],
+  () => latest = ofEvent = undefined,
+])
 
 /** Catches such errors until the scope closes. */
-export const catchStrays: Effect.Effect<unknown, never, Scope.Scope> = Effect.acquireRelease(
-  Effect.map(HostCommand, (command) => {
-    listening ??= { count: 0, isCommand: command !== undefined, stop: listen() }
-    listening.count++
-    return listening
-  }),
-  (own) =>
-    Effect.sync(() => {
-      if (--own.count > 0) return
-      own.stop()
-      listening = latest = ofEvent = undefined
-    }),
-)
+export const catchStrays: Effect.Effect<void, never, Scope.Scope> = Effect.andThen(Strays.catchStrays, ownHooks)
 
 /** Runs an effect in a fiber whose escaping errors go to `blame`, or to nobody. */
 const blaming = <A, E, R>(blame: Blame | undefined, effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
   Effect.acquireUseRelease(
     Effect.contextWith((context: Context.Context<R>) =>
-      Effect.sync(() => current().run(blame, () => Effect.runForkWith(context)(effect)))
+      Effect.sync(() => Strays.withBlame(blame, () => Effect.runForkWith(context)(effect)))
     ),
     Fiber.join,
     // An interruption calls the listeners of the fiber's signals.
     (fiber) =>
-      Effect.andThen(Effect.sync(() => current().run(blame, () => fiber.interruptUnsafe())), Fiber.await(fiber)),
+      Effect.andThen(Effect.sync(() => Strays.withBlame(blame, () => fiber.interruptUnsafe())), Fiber.await(fiber)),
   )
 
 /** A call may run the code of a whole node, whose errors are not the attempt's. */
@@ -173,6 +134,7 @@ export const containing = <A, E, R>(attempt: Effect.Effect<A, E, R>): Effect.Eff
       Effect.runForkWith(context)(Effect.logError(problem, Cause.die(error)))
       Deferred.doneUnsafe(escaped, Effect.die(error))
     }
+    attempts.set(blame, { isInCommand: Context.get(context, HostCommand) !== undefined })
     const contained = Effect.raceFirst(blaming(blame, withBlamelessClient(attempt)), Deferred.await(escaped))
     return Effect.acquireUseRelease(count(1), () => contained, () => count(-1))
   })

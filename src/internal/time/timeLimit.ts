@@ -12,6 +12,7 @@ import { Option, Predicate, Result } from "effect"
 import { hasBuiltins } from "../builtin.ts"
 import { memoizeLast } from "../memoize.ts"
 import { markGlobals } from "../private/effect.ts"
+import { currentBlame, restoreBlame, withBlame } from "../strays.ts"
 import { markHeap } from "./heapGrowth.ts"
 import { exempt } from "./stalls.ts"
 import { watch } from "./watchdog.ts"
@@ -27,7 +28,7 @@ let running: { readonly isNear: () => boolean; readonly tasks: Array<() => void>
 
 /** Runs a task at once, unless a stop is near. Then it waits until the function has ended, and is dropped if that is stopped. */
 export const safely = (task: () => void): void => {
-  if (running === undefined || !running.isNear()) task()
+  if (running === undefined || !running.isNear()) withBlame(undefined, task)
   else running.tasks.push(task)
 }
 
@@ -61,6 +62,7 @@ const safeConsoleOf = memoizeLast((own: Console) =>
 
 const attempt = <A>(limitMs: number, run: () => A): Option.Option<A> => {
   const resetGlobals = markGlobals(globalThis)
+  const blame = currentBlame()
   const stopMs = performance.now() + limitMs + graceMs
   const { console } = globalThis
   let ended: Result.Result<A, unknown> | undefined
@@ -73,6 +75,7 @@ const attempt = <A>(limitMs: number, run: () => A): Option.Option<A> => {
   // After that time, native code may have turned the stop into an error, and the function may have caught it.
   if (ended !== undefined && performance.now() < stopMs) return Option.some(Result.getOrThrow(ended))
   resetGlobals()
+  restoreBlame(blame)
   return Option.none()
 }
 

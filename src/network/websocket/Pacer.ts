@@ -19,10 +19,16 @@ const afterInput: Defer = (task) => {
   return () => clearImmediate(handle)
 }
 
+/** A bug here must end the process, and a rejection may only be logged. */
+const throwLater = (error: unknown): void =>
+  queueMicrotask(() => {
+    throw error
+  })
+
 /** Takes two microtasks, because outgoing frames leave after one. */
 const afterOutput: Defer = (task) => {
   let isWanted = true
-  void Promise.resolve().then().then(() => isWanted && task())
+  void Promise.resolve().then().then(() => isWanted && task()).catch(throwLater)
   return () => isWanted = false
 }
 

@@ -61,6 +61,8 @@ export interface Machine {
   readonly isLocked: (service: string, table: string, key: Key) => boolean
 }
 
+const escaped = "from which an error has escaped after its end; move promises and callbacks into a job"
+
 const isReading = "it is read-only, and returned another state or changes; return the state that it was given"
 
 /** A service with its state. If a handler fails or dies, nothing changes. */
@@ -223,7 +225,11 @@ export class ServiceInstance {
     const call = isolation === undefined ? plain : isolation.callOf(this, plain)
     const handled = this.state.passTo(
       this.stateIn(frame),
-      (state, isAgain) => context.runToCompletion(() => handle(state, call, isAgain), calls?.dispatch, inherits),
+      (state, isAgain) =>
+        this.contained(
+          where,
+          () => context.runToCompletion(() => handle(state, call, isAgain), calls?.dispatch, inherits),
+        ),
       (why) => {
         calls?.undo()
         this.surroundings.onCopy(where, why)
@@ -232,6 +238,11 @@ export class ServiceInstance {
     const { met } = this.surroundings.obstacles
     if (met !== undefined) throw new Error(met.why)
     return handled
+  }
+
+  private contained<A>(where: string, run: () => A): A {
+    const { onDefect, withBlame } = this.surroundings
+    return withBlame === undefined ? run() : withBlame((error) => onDefect(where, error, escaped), run)
   }
 
   /** The state that the next handler of a call gets. */

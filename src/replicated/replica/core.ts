@@ -20,6 +20,7 @@ import {
 import { knobs } from "../../internal/knobs.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { safely } from "../../internal/time/timeLimit.ts"
+import { catchStrays, withBlame } from "../../internal/strays.ts"
 import { Timers } from "../../internal/time/Timers.ts"
 import { ChangesInPlace } from "../../model/ChangesInPlace.ts"
 import type { NodeId } from "../../model/NodeId.ts"
@@ -131,6 +132,7 @@ export const makeCore: (
     const budget = new MemoryBudget(self, mostBytes, nowMs)
     const backlogs = new Defects.Backlogs((message) => fork(Effect.logWarning(message)))
     const onDefect = yield* Defects.make
+    yield* catchStrays
     const refusesChanges = Context.get(context, ChangesInPlace) === "refused"
     const onCopy = (where: string, why: Error) => {
       if (refusesChanges && isChangeInPlace(why.cause)) throw why
@@ -141,7 +143,12 @@ export const makeCore: (
     const origin = Math.abs(seed()).toString(36)
     const onChanges: OnChanges = (...change) => watches.changed(...change)
     const telemetry = makeTelemetrySink(origin, context, safely)
-    const resources = { allowance: budget, partition: options.partition, beginSlice: slicesOf(timers, hostClock) }
+    const resources = {
+      allowance: budget,
+      partition: options.partition,
+      beginSlice: slicesOf(timers, hostClock),
+      withBlame,
+    }
     const machine = new Machine(services, onDefect, onChanges, onCopy, onSlowState, telemetry, resources)
     return {
       ...tasks,

@@ -46,11 +46,18 @@ const Task = Job.make("Task", {
   }),
 })
 
-export const Boss = Actor.make("Boss", { rpcs: RpcGroup.make(Rpc.make("Give", { payload: { text: Schema.String } })) })
+const payload = { text: Schema.String.check(Schema.isPattern(/^(\w+\s?)*$/)) }
+
+export const Boss = Actor.make("Boss", {
+  rpcs: RpcGroup.make(Rpc.make("Give", { payload }), Rpc.make("Slip", { payload })),
+})
 
 const boss = Actor.implement(Boss, {
   uses: [Task],
-  handlers: { Give: ({ text }) => Task.enqueue(text) },
+  handlers: {
+    Give: ({ text }) => text.startsWith("handler ") ? Boss.send().Slip({ text: text.slice(8) }) : Task.enqueue(text),
+    Slip: ({ text }) => Effect.sync(() => void bugs[text]?.(text)),
+  },
   onResult: { Task: ({ payload, result }) => Effect.log(`${payload}: ${Result.merge(result)?.message ?? "done"}`) },
 })
 

@@ -34,6 +34,32 @@ it("an error that escapes from an attempt ends its job, and any other still ends
   expect(node.lines.join("\n")).toMatch(/Uncaught Error: unrelated/)
 })
 
+it("an error that escapes from a handler is logged, and any other exception still ends the node", async () => {
+  const { give, node } = await startNode({ SYNOD_WORKERS: "none" })
+  for (const bug of ["promise", "timeout", "immediate"]) {
+    await give(`handler ${bug}`)
+    await node.printed(new RegExp(`Error: ${bug}`))
+  }
+  expect(node.lines.filter((line) => /a defect in Boss.Slip, .*has escaped/.test(line))).toHaveLength(3)
+  await give("handler pool")
+  await node.printed(/nobody awaits it/)
+  expect(await node.stop("SIGUSR2")).toBe(1)
+  expect(node.lines.join("\n")).toMatch(/Uncaught Error: unrelated/)
+})
+
+it("a payload whose pattern backtracks for ever gets status 400, and the node goes on", async () => {
+  const { address, give, node } = await startNode()
+  await give("handler none")
+  const response = await fetch(`http://${address}/v1/actors/Boss/Give`, {
+    method: "POST",
+    headers: { "content-type": "application/json" },
+    body: JSON.stringify({ text: `${"a".repeat(60)}.` }),
+  })
+  expect([response.status, await response.text()]).toEqual([400, expect.stringContaining("took too long")])
+  await give("quick")
+  await node.printed(/quick: done/)
+})
+
 it("a node without workers says so, and synod work takes its jobs, and gives them back when it stops", async () => {
   const { address, give, node } = await startNode({ SYNOD_WORKERS: "none" })
   await give("waits")

@@ -1,0 +1,99 @@
+/**
+ * Catches the errors that escape from a handler or a job: a promise that it forgets to await, or a throw in one of its callbacks.
+ * They would end the process, and then the next one that runs the same work. The host's asynchronous context says who has caused
+ * one. All other errors take their usual way.
+ *
+ * A promise has the context in which it fails, which may be that of a connection pool. So a rejection may have no known cause.
+ *
+ * @module
+ */
+import type { AsyncLocalStorage } from "node:async_hooks"
+import { Cause, Effect, type Scope } from "effect"
+import { builtin, hasBuiltins } from "./builtin.ts"
+import { type Callback, wrapTimers } from "./private/denoCallbacks.ts"
+
+/** Takes an error that has escaped. */
+export type Blame = (error: unknown) => void
+
+let storage: AsyncLocalStorage<Blame | undefined> | undefined
+
+/** Who gets the errors that escape from the running code. */
+export const currentBlame = (): Blame | undefined => storage?.getStore()
+
+/** Runs a function whose escaping errors go to `blame`, or to nobody. */
+export const withBlame = <A>(blame: Blame | undefined, run: () => A): A =>
+  storage === undefined ? run() : storage.run(blame, run)
+
+/** Goes back to an earlier blame after a time limit has stopped `withBlame` half way. */
+export const restoreBlame = (blame: Blame | undefined): void => storage?.enterWith(blame)
+
+/** Finds the blame for an error that has come without one. */
+export type Fallback = (error: unknown, isRejection: boolean) => Blame | undefined
+
+const fallbacks = new Set<Fallback>()
+
+/** Returns a function that removes it again. A later fallback goes first. */
+export const addFallback = (fallback: Fallback): () => void => {
+  fallbacks.add(fallback)
+  return () => void fallbacks.delete(fallback)
+}
+
+/** A listener for uncaught exceptions would keep all of them from ending the process. So there is one only for a blamed error. */
+const monitor = (error: unknown, origin: string): void => {
+  const blame = currentBlame() ??
+    Array.from(fallbacks, (find) => find(error, origin === "unhandledRejection")).findLast(Boolean)
+  if (blame === undefined) return
+  builtin("node:process").once("uncaughtException", () => {})
+  blame(error)
+}
+
+/** Deno leaves the context of a timer before it reports what that has thrown. */
+const guarded = (callback: Callback): Callback => {
+  const blame = currentBlame()
+  if (blame === undefined) return callback
+  return function (...given) {
+    try {
+      return Reflect.apply(callback, this, given)
+    } catch (error) {
+      blame(error)
+    }
+  }
+}
+
+type Undo = ReadonlyArray<() => void>
+
+/** Changes the process for as long as any scope needs that. */
+export const sharedHooks = (install: () => Undo): Effect.Effect<void, never, Scope.Scope> => {
+  let scopes = 0
+  let undo: Undo = []
+  const enter = Effect.sync(() => {
+    if (scopes++ === 0) undo = install()
+  })
+  const leave = Effect.sync(() => {
+    if (--scopes === 0) undo.forEach((step) => step())
+  })
+  return Effect.acquireRelease(enter, () => leave)
+}
+
+/** Catches such errors until the scope closes. */
+export const catchStrays: Effect.Effect<void, never, Scope.Scope> = sharedHooks(() => {
+  if (!hasBuiltins) return []
+  storage ??= new (builtin("node:async_hooks").AsyncLocalStorage)()
+  const process = builtin("node:process").on("uncaughtExceptionMonitor", monitor)
+  return [() => process.off("uncaughtExceptionMonitor", monitor), ..."Deno" in globalThis ? wrapTimers(guarded) : []]
+})
+
+/** Logs a rejection without a known cause. `suspect` says what may have caused it. */
+export const logRejection = (error: unknown, suspect: string): Effect.Effect<void> =>
+  Effect.logError(
+    `a promise has failed, and nobody awaits it; it may belong to ${suspect}, so the process goes on`,
+    Cause.die(error),
+  )
+
+/** While strays are caught, and until the scope closes, no rejection ends the process. Use it only in a process of Synod's own. */
+export const logRejections: Effect.Effect<void, never, Scope.Scope> = Effect.gen(function* () {
+  const run = Effect.runForkWith(yield* Effect.context<never>())
+  const log: Blame = (error) => run(logRejection(error, "a handler or to middleware"))
+  const add = Effect.sync(() => addFallback((_, isRejection) => isRejection ? log : undefined))
+  yield* Effect.acquireRelease(add, (remove) => Effect.sync(remove))
+})
