@@ -106,16 +106,15 @@ test("another service does not found a group again for a server on an empty disk
       storage,
       Layer.succeedContext(network),
     ])
-  const viewAfterRun = Effect.scoped(Effect.gen(function* () {
-    yield* Layer.build(server(members[0], Storage.layerMemory()))
-    // The first server to ping becomes the primary.
-    yield* Effect.sleep("200 millis")
-    yield* Layer.build(server(members[1], Storage.layerMemory(disk)))
-    yield* Effect.sleep("2 seconds")
-    return format(yield* (yield* ViewService.client).Get({ group: "orders" }))
-  }))
-  // Without a leader, both pings would wait, and either could be first.
-  yield* (yield* ViewService.client).Get({ group: "orders" })
-  expect(yield* viewAfterRun).toBe(second)
-  expect(yield* Effect.provide(viewAfterRun, yield* start)).toBe("no view yet")
+  const viewAfterRun = (headStartMs: number) =>
+    Effect.scoped(Effect.gen(function* () {
+      yield* Layer.build(server(members[0], Storage.layerMemory()))
+      yield* Effect.sleep(headStartMs)
+      yield* Layer.build(server(members[1], Storage.layerMemory(disk)))
+      yield* Effect.sleep("2 seconds")
+      return format(yield* (yield* ViewService.client).Get({ group: "orders" }))
+    }))
+  // The first server to ping becomes the primary. Before that, it waits up to half a second for the others.
+  expect(yield* viewAfterRun(1000)).toBe(second)
+  expect(yield* Effect.provide(viewAfterRun(200), yield* start)).toBe("no view yet")
 })
