@@ -127,7 +127,7 @@ export interface Timed {
 }
 
 /** Reports a bug of a service: a handler that threw, suspended, or did something else that it may not do. */
-export type OnDefect = (where: string, defect: unknown, outcome?: string) => void
+export type OnDefect = (where: string, defect: unknown) => void
 
 type Refuse = (problem: string) => Error
 

@@ -61,8 +61,6 @@ export interface Machine {
   readonly isLocked: (service: string, table: string, key: Key) => boolean
 }
 
-const escaped = "from which an error has escaped after its end; move promises and callbacks into a job"
-
 const isReading = "it is read-only, and returned another state or changes; return the state that it was given"
 
 /** A service with its state. If a handler fails or dies, nothing changes. */
@@ -241,8 +239,8 @@ export class ServiceInstance {
   }
 
   private contained<A>(where: string, run: () => A): A {
-    const { onDefect, withBlame } = this.surroundings
-    return withBlame === undefined ? run() : withBlame((error) => onDefect(where, error, escaped), run)
+    const { contain } = this.surroundings
+    return contain === undefined ? run() : contain(where, run)
   }
 
   /** The state that the next handler of a call gets. */

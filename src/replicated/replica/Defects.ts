@@ -5,6 +5,7 @@
  */
 import { Clock, Effect, FiberSet, Formatter, Metric, type Scope } from "effect"
 import { logSafely } from "../../internal/logging.ts"
+import { currentBlame, withBlame } from "../../internal/strays.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { safely } from "../../internal/time/timeLimit.ts"
 import type { Evaluator } from "../machine/Evaluator.ts"
@@ -69,6 +70,19 @@ export const make: Effect.Effect<Report, never, Scope.Scope> = Effect.gen(functi
   }
   return (...reported) => safely(() => report(...reported))
 })
+
+const escaped = "from which an error has escaped after its end; move promises and callbacks into a job"
+
+const reportStray = (report: Report, places: ReadonlyArray<string>, error: unknown): void => {
+  const distinct = new Set(places)
+  const [first = "a handler"] = distinct
+  if (distinct.size <= 1) report(first, error, escaped)
+  else report("a handler", error, `one of ${[...distinct].join(", ")}, ${escaped}`)
+}
+
+/** Runs handlers, and reports the errors that escape from them later. A leader does it once per batch, which is much cheaper. */
+export const contain = <A>(report: Report, places: () => ReadonlyArray<string>, run: () => A): A =>
+  currentBlame() === undefined ? withBlame((error) => reportStray(report, places(), error), run) : run()
 
 /** A backlog may last so long, by the service's clock. */
 const warnAfterMs = 60_000

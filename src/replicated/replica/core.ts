@@ -20,7 +20,7 @@ import {
 import { knobs } from "../../internal/knobs.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { safely } from "../../internal/time/timeLimit.ts"
-import { catchStrays, withBlame } from "../../internal/strays.ts"
+import { catchStrays } from "../../internal/strays.ts"
 import { Timers } from "../../internal/time/Timers.ts"
 import { ChangesInPlace } from "../../model/ChangesInPlace.ts"
 import type { NodeId } from "../../model/NodeId.ts"
@@ -147,7 +147,7 @@ export const makeCore: (
       allowance: budget,
       partition: options.partition,
       beginSlice: slicesOf(timers, hostClock),
-      withBlame,
+      contain: <A>(where: string, run: () => A) => Defects.contain(onDefect, () => [where], run),
     }
     const machine = new Machine(services, onDefect, onChanges, onCopy, onSlowState, telemetry, resources)
     return {

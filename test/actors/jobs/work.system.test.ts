@@ -40,7 +40,7 @@ it("an error that escapes from a handler is logged, and any other exception stil
     await give(`handler ${bug}`)
     await node.printed(new RegExp(`Error: ${bug}`))
   }
-  expect(node.lines.filter((line) => /a defect in Boss.Slip, .*has escaped/.test(line))).toHaveLength(3)
+  expect(node.lines.filter((line) => /a defect in .*Boss.Slip, .*has escaped/.test(line))).toHaveLength(3)
   await give("handler pool")
   await node.printed(/nobody awaits it/)
   expect(await node.stop("SIGUSR2")).toBe(1)

@@ -32,8 +32,8 @@ export interface Resources {
   readonly beginSlice: BeginSlice
   /** The setting `partition` of its node. Default: 0. */
   readonly partition?: number | undefined
-  /** Runs a handler, and passes on the errors that escape from it later. Default: they take their usual way. */
-  readonly withBlame?: <A>(blame: (error: unknown) => void, run: () => A) => A
+  /** Runs a handler, and reports the errors that escape from it later. Default: they take their usual way. */
+  readonly contain?: <A>(where: string, run: () => A) => A
 }
 
 const boundless: Room = { memoryBytes: Infinity, diskBytes: Infinity }

@@ -26,8 +26,11 @@ import { HeldAnswers, type Proposal } from "./HeldAnswers.ts"
 import { type Plan, Slice } from "./Slice.ts"
 import { TimeLimits } from "./TimeLimits.ts"
 
-interface Dependencies
-  extends Pick<Core, "origin" | "log" | "submit" | "machine" | "backlogs" | "timers" | "turns" | "fork" | "budget"> {
+interface Dependencies extends
+  Pick<
+    Core,
+    "origin" | "log" | "submit" | "machine" | "backlogs" | "onDefect" | "timers" | "turns" | "fork" | "budget"
+  > {
   readonly queue: RequestQueue
   /** All slots below are installed. */
   readonly installedEnd: () => number

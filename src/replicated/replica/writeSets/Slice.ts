@@ -82,6 +82,11 @@ export class Slice implements Pace {
     return this.plan._tag === "SlowRow" || this.with.agendas.areBehind
   }
 
+  /** The procedure of each run. */
+  get procedures(): ReadonlyArray<string> {
+    return this.runs.map(({ runnable }) => runnable.procedure)
+  }
+
   /** How long it has run. */
   get elapsedMs(): number {
     return this.with.turns.nowMs() - this.beganMs

@@ -17,6 +17,7 @@ import type { LeaderEvaluator } from "../../machine/LeaderEvaluator.ts"
 import type { Overrun, Runnable } from "../../machine/Runnable.ts"
 import type { LongRun } from "../../machine/WriteSet.ts"
 import type { Core } from "../core.ts"
+import { contain } from "../Defects.ts"
 import { maxOverruns } from "../limits.ts"
 import { Recent } from "../Recent.ts"
 import { slowMs } from "../turns/Costs.ts"
@@ -59,7 +60,7 @@ export class TimeLimits {
   private readonly knownLong = new Recent<true>(maxOverruns)
   /** The name of the latest run that has got one more try. */
   private excused: string | undefined
-  private readonly with: Pick<Core, "timers" | "turns">
+  private readonly with: Pick<Core, "onDefect" | "timers" | "turns">
 
   constructor(dependencies: TimeLimits["with"]) {
     this.with = dependencies
@@ -103,7 +104,7 @@ export class TimeLimits {
   evaluate(evaluator: LeaderEvaluator, slice: Slice): Evaluation | Spoiled {
     const { draft: { batch }, plan } = slice
     const within = evaluator.isTimed(batch) || slice.hasChosenRows ? this.with.timers.within : undefined
-    const run = () => evaluator.evaluate(batch, slice)
+    const run = () => contain(this.with.onDefect, () => slice.procedures, () => evaluator.evaluate(batch, slice))
     const limitMs = this.limitOf(plan)
     const evaluation = within === undefined ? exempt(run) : Option.getOrUndefined(within(limitMs, run))
     if (evaluation === undefined) {

@@ -188,7 +188,7 @@ export class Replay extends Stepwise {
   /** The replay adds what it judges to `counts`. */
   constructor(program: Program, counts: Map<string, number> = new Map()) {
     const defects: Array<readonly [where: string, defect: unknown]> = []
-    super(program.services, (where, defect) => void defects.push([where, defect]), () => {}, refuseCopy)
+    super(program.services, (...defect) => void defects.push(defect), () => {}, refuseCopy)
     this.#second = new SecondMachine(program.services, program.tested)
     this.limits = this.#second.limits = program.limits ?? this.limits
     this.#program = program
