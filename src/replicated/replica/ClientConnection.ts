@@ -209,6 +209,7 @@ export class ClientConnection implements Connection {
       payload: request.payload,
       client: `${this.number}`,
       run: () => this.isClosed ? { problem: "its connection is closed" } : checkPayload(machine, request),
+      warn: (message) => this.with.fork(Effect.logWarning(message)),
       onParked: () => this.onParked(request.id),
       onEnd: (checked) => {
         const refusal = this.lateRefusalOf(request, guard)

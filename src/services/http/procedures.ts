@@ -123,8 +123,9 @@ const check = (target: Target, payload: Schema.Json, { guest = "" }: Access): Ef
     const checks = payloadChecksOf(target.endpoint.procedure, fiber.getRef(Timers), fiber.getRef(Clock.Clock))
     const run = () => mismatchOf(target, payload)
     if (checks === undefined) return Effect.sync(run)
+    const warn = (message: string) => Effect.runForkWith(fiber.context)(Effect.logWarning(message))
     return Effect.callback((resume) =>
-      checks.submit({ payload, client: guest, run, onEnd: (finding) => resume(Effect.succeed(finding)) })
+      checks.submit({ payload, client: guest, run, warn, onEnd: (finding) => resume(Effect.succeed(finding)) })
     )
   })
 

@@ -1,24 +1,31 @@
 import { expect, it } from "@effect/vitest"
-import { Duration, Effect, Fiber, References, Schema } from "effect"
+import { Duration, Effect, Fiber, Logger, References, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { Actor } from "@synod/synod"
 import { busyFor, TestCluster } from "@synod/synod/testing"
 import { isSurelyQuick } from "../../../src/replicated/machine/quickSchemas.ts"
 
 const formOf = (ms: Schema.Codec<number>) =>
-  Actor.make("Form", { key: Schema.String, rpcs: RpcGroup.make(Rpc.make("Send", { payload: { ms } })) })
+  Actor.make("Form", {
+    key: Schema.String,
+    rpcs: RpcGroup.make(Rpc.make("Send", { payload: { ms, text: Schema.String } })),
+  })
 
 /** Only the nodes have the check. It takes `ms`, or for ever if that is negative. */
 const Form = formOf(Schema.Int)
 const Checked = Schema.Int.check(Schema.makeFilter((ms) => (busyFor(ms < 0 ? Infinity : ms), true)))
 const server = Actor.implement(formOf(Checked), { handlers: { Send: () => Effect.void } })
 
-const send = (key: string, ms: number) => Effect.flatMap(Form.client, (form) => form(key).Send({ ms }))
+const send = (key: string, ms: number, length = 0) =>
+  Effect.flatMap(Form.client, (form) => form(key).Send({ ms, text: "x".repeat(length) }))
 const msOf = <E, R>(call: Effect.Effect<unknown, E, R>) =>
   Effect.map(Effect.timed(call), ([took]) => Duration.toMillis(took))
 
 /** A stop may cost its node the lead, and each node learns by itself. */
-const teachAllNodes = Effect.replicateEffect(Effect.andThen(Effect.flip(send("bad", -1)), Effect.sleep("2 seconds")), 3)
+const teachAllNodes = Effect.replicateEffect(
+  Effect.all([Effect.flip(send("bad", -1)), Effect.sleep("2 seconds"), send("healthy", 0)]),
+  3,
+)
 
 const onCluster = <A, E, R>(test: Effect.Effect<A, E, R>) =>
   Effect.andThen(send("healthy", 0), test).pipe(
@@ -50,10 +57,29 @@ it.effect.each(["one actor", "many actors"])(
 
 it.effect("a check that is always slow still passes after an endless one", () =>
   onCluster(Effect.gen(function* () {
-    yield* send("healthy", 80)
     yield* teachAllNodes
-    expect(yield* Effect.isSuccess(send("healthy", 80))).toBe(true)
+    expect(yield* Effect.replicateEffect(Effect.isSuccess(send("healthy", 80, 2000)), 2)).toEqual([true, true])
   })))
+
+it.effect("an endless check of a long payload costs no election, and a short one gets none of its time", () =>
+  onCluster(Effect.gen(function* () {
+    yield* teachAllNodes
+    yield* send("healthy", 20, 700_000)
+    expect(yield* msOf(Effect.flip(send("bad", -1, 700_000)))).toBeLessThan(400)
+    yield* Effect.sleep("1 second")
+    expect(yield* msOf(Effect.flip(send("bad", -1)))).toBeLessThan(150)
+  })))
+
+it.effect("a node warns of endless checks once", () =>
+  Effect.gen(function* () {
+    const lines: Array<string> = []
+    yield* Effect.replicateEffect(teachAllNodes, 2).pipe(
+      Effect.provide(TestCluster.layer({ services: [server], timeLimits: true })),
+      Effect.provide(Logger.layer([Logger.make(({ message }) => lines.push(String(message)))])),
+      Effect.provideService(References.MinimumLogLevel, "Warn"),
+    )
+    expect(lines.filter((line) => /Form.Send.*backtracks/.test(line)).length).toBeOneOf([1, 2, 3])
+  }))
 
 const matching = (pattern: RegExp) => Schema.String.check(Schema.isPattern(pattern))
 const Words = matching(/^(\w+\s?)*$/)

@@ -14,17 +14,25 @@ import type { Timers } from "../../../internal/time/Timers.ts"
 import * as JsonLength from "../../../model/JsonLength.ts"
 import { partAt } from "../../../model/storable/Storable.ts"
 import type { Procedure } from "../../machine/Procedure.ts"
+import { slowMs } from "./Costs.ts"
 import { briefMs } from "./Overruns.ts"
 import { shortTryMs } from "./ShortTries.ts"
 
 /** A check gets this part of its procedure's time limit, and at least a second. */
 const fullLimit = { share: 1 / 5, minimumMs: 1000 }
 
-/** For so many characters, it gets a millisecond more. */
+/** On probation it gets a millisecond for so many characters, or twice its usual time. */
 const charactersPerMs = 1024
 
+/** Payloads of one size take about the same time. */
+const sizeOf = (length: number): number => Math.floor(Math.log2(1 + length / charactersPerMs))
+
+/** A node that has seen no valid payload of this size must be able to learn how long those take. */
+const shortLimitOf = (length: number, usualMs: number | undefined): number =>
+  usualMs === undefined ? briefMs : shortTryMs + Math.max(2 * usualMs, Math.min(length / charactersPerMs, briefMs))
+
+const fading = 0.9
 const probationMs = 3_600_000
-const restMs = 20
 
 /** What a check has found. */
 export interface Finding {
@@ -38,6 +46,7 @@ export interface Check<A extends Finding> {
   readonly client: string
   readonly run: () => A
   readonly onEnd: (finding: A | Required<Finding>) => void
+  readonly warn: (message: string) => void
   /** Called if it has to wait. */
   readonly onParked?: () => void
 }
@@ -55,8 +64,8 @@ export class PayloadChecks {
   private readonly order: Array<string> = []
   private isResting = false
   private probationEndsMs = -Infinity
-  /** About the longest that a valid payload has taken lately. */
-  private usualMs = 0
+  /** About the longest that a valid payload has taken lately, by its size. */
+  private readonly usualMs = new Map<number, number>()
   private readonly procedure: Procedure
   private readonly with: Dependencies
 
@@ -78,24 +87,37 @@ export class PayloadChecks {
     check.onParked?.()
   }
 
-  private run<A extends Finding>({ payload, run }: Check<A>): A | Required<Finding> {
-    const { clock, within } = this.with
+  private run<A extends Finding>({ payload, run, warn }: Check<A>): A | Required<Finding> {
+    const { procedure, with: { clock } } = this
+    const length = JsonLength.of(payload)
+    const size = sizeOf(length)
+    const usualMs = this.usualMs.get(size)
+    const shortMs = shortLimitOf(length, usualMs)
+    const fullMs = Math.max(fullLimit.minimumMs, fullLimit.share * procedure.timeLimitMs)
     const beginMs = clock()
-    const shortMs = shortTryMs + 2 * this.usualMs + JsonLength.of(payload) / charactersPerMs
-    const fullMs = shortMs + Math.max(fullLimit.minimumMs, fullLimit.share * this.procedure.timeLimitMs)
-    const first = within(beginMs < this.probationEndsMs ? shortMs : fullMs, run)
-    // The first stop may be the fault of a busy machine.
-    const finding = Option.getOrElse(Option.orElse(first, () => within(shortMs, run)), () => tooSlow)
+    const isOnProbation = beginMs < this.probationEndsMs
+    const finding = this.attempt(run, isOnProbation ? Math.min(shortMs, fullMs) : fullMs, shortMs)
     const ms = clock() - beginMs
-    if (finding.problem === undefined) this.usualMs = Math.max(Math.min(ms, fullLimit.minimumMs), 0.9 * this.usualMs)
-    else if (finding === tooSlow || ms >= briefMs) this.probationEndsMs = beginMs + probationMs
-    if (ms >= shortTryMs) this.rest()
+    if (finding.problem === undefined) this.usualMs.set(size, Math.max(ms, fading * (usualMs ?? ms)))
+    else if (ms >= shortMs + briefMs && !isOnProbation) {
+      this.probationEndsMs = beginMs + probationMs
+      warn(`a request for ${procedure.fullName} was refused: ${tooSlow.problem}`)
+    }
+    if (ms >= shortTryMs) this.rest(Math.min(ms, briefMs))
     return finding
   }
 
-  private rest(): void {
+  /** A stop may be the fault of a busy machine. So there is a second try if that is cheap, or if the stop has come late. */
+  private attempt<A>(run: () => A, limitMs: number, shortMs: number): A | Required<Finding> {
+    const { clock, within } = this.with
+    const lateFromMs = clock() + limitMs + 2 * slowMs
+    const again = () => shortMs < slowMs || clock() > lateFromMs ? within(shortMs, run) : Option.none()
+    return Option.getOrElse(Option.orElse(within(limitMs, run), again), () => tooSlow)
+  }
+
+  private rest(ms: number): void {
     this.isResting = true
-    this.with.after(restMs, () => this.resume())
+    this.with.after(ms, () => this.resume())
   }
 
   private resume(): void {
