@@ -12,23 +12,24 @@ import * as Rpc from "effect/rpc/Rpc"
 import type { RequestId } from "effect/rpc/RpcMessage"
 import type * as RpcMiddleware from "effect/rpc/RpcMiddleware"
 import { invariant, violated } from "../../internal/invariant.ts"
-import { nestsAtMost } from "../../model/Json.ts"
 import * as JsonLength from "../../model/JsonLength.ts"
 import * as SchemaCodec from "../../runtime/SchemaCodec.ts"
 import { attributesOf, isTraced } from "../machine/annotations.ts"
 import type { Compiled, Procedure } from "../machine/Procedure.ts"
-import { maxDepth, maxHeadersLength } from "../wire/limits.ts"
+import { maxHeadersLength } from "../wire/limits.ts"
 import * as messages from "../wire/messages.ts"
 import { isLive, Outdated } from "../wire/watches.ts"
 import type { Leaders } from "./cluster.ts"
 import type { Core } from "./core.ts"
+import { type Caller, type CallerParts, checkCaller } from "./callers.ts"
 import type { Guard } from "./Guards.ts"
 import { maxWatches, middlewareTimeoutMs } from "./limits.ts"
 import type { Screen } from "./live/Feed.ts"
 import type { Accepted } from "./payloads.ts"
 import { type Requester, type Respond, type SubscriptionParts, Subscriptions } from "./Requester.ts"
 
-export interface MiddlewareParts extends SubscriptionParts, Pick<Core, "self" | "onDefect" | "after" | "runFork"> {
+export interface MiddlewareParts
+  extends SubscriptionParts, CallerParts, Pick<Core, "self" | "onDefect" | "after" | "runFork"> {
   readonly leaders: Leaders
   /** Why the replica cannot serve clients now; `undefined` if it can. */
   readonly unavailable: () => string | undefined
@@ -116,14 +117,6 @@ export class MiddlewareCalls {
 
 // ---------------------------------------------------------------------------------------------------------------------
 // One request on its way through middleware.
-
-/** Takes what middleware has provided. Throws if the replicas could not read it from the log. */
-const providedIn = ({ provided }: Compiled, from: Context.Context<never>): Pick<Requester, "values" | "services"> => {
-  const values = provided.encode(from)
-  const services = nestsAtMost(values, maxDepth) ? provided.decode(values) : "what it provides nests too deeply"
-  if (typeof services === "string") throw new Error(services)
-  return { values, services }
-}
 
 /** The replica's answer, as a message for the client and as an exit for middleware. */
 interface Answer {
@@ -221,17 +214,23 @@ class MiddlewareCall {
   ): Effect.Effect<unknown, unknown> {
     // Middleware may ignore its interruption, or have left a fiber behind.
     if (this.state === "over") return Effect.interrupt
-    if (this.requester === undefined) this.proceed(outside, fiber.context)
-    return Deferred.await(this.answered)
+    const answered = Deferred.await(this.answered)
+    if (this.requester !== undefined) return answered
+    const { client, guard, request, service } = this.guarded
+    guard.check?.(outside, fiber.context)
+    return Effect.flatMap(checkCaller(this.with, service, fiber.context, request.guest ?? `${client.id}`), (caller) => {
+      if (this.state === "over") return Effect.interrupt
+      if (this.requester === undefined) this.proceed(caller)
+      return answered
+    })
   }
 
-  /** Starts the rest of the request with what the middleware has provided. Throws if that is invalid. */
-  private proceed(outside: Context.Context<never>, inside: Context.Context<never>): void {
-    const { guard, proceed, request: { id }, service } = this.guarded
-    guard.check?.(outside, inside)
+  /** Starts the rest of the request with what the middleware has provided. */
+  private proceed(caller: Caller): void {
+    const { proceed, request: { id } } = this.guarded
     const respond: Respond = (response) => this.onResponse(response)
     const subscriptions = new Subscriptions(this.with, respond, (exit, then) => this.screen(exit, then))
-    this.requester = { respond, subscriptions, ...providedIn(service, inside) }
+    this.requester = { respond, subscriptions, ...caller }
     this.cancelTimeout()
     // The replica may have stopped serving while the middleware ran.
     const why = this.with.unavailable()

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Array as Arr, Predicate, PrimaryKey, Record } from "effect"
+import { Array as Arr, Record, Result } from "effect"
 import { violated } from "../../internal/invariant.ts"
 import { messageOf } from "../../internal/messageOf.ts"
 import { type Call, naming } from "../machine/Batch.ts"
@@ -24,10 +24,6 @@ export interface Chosen extends Omit<Key, "name"> {
   readonly text: string
 }
 
-/** A payload that any JSON matches may have a property of that name too. */
-const hasPrimaryKey = (payload: unknown): payload is PrimaryKey.PrimaryKey =>
-  PrimaryKey.isPrimaryKey(payload) && Predicate.isFunction(payload[PrimaryKey.symbol])
-
 /**
  * The keys that a client has chosen; `undefined` if there are none, or an error message. A primary key says by itself which
  * calls are the same, so the rest of the payload may differ. The idempotency key comes first, so that its reuse is
@@ -35,19 +31,17 @@ const hasPrimaryKey = (payload: unknown): payload is PrimaryKey.PrimaryKey =>
  */
 export const chosenKeysOf = (
   { guest, idempotencyKey }: messages.Call,
-  { forms = [], json, payload }: Accepted,
+  { forms = [], json, primaryKey }: Accepted,
 ): ReadonlyArray<Chosen> | string | undefined => {
-  if (idempotencyKey === undefined && !hasPrimaryKey(payload)) return undefined
+  if (idempotencyKey === undefined && primaryKey === undefined) return undefined
   if (idempotencyKey !== undefined && (idempotencyKey === "" || idempotencyKey.length > maxIdempotencyKeyLength)) {
     return `an idempotency key has 1 to ${maxIdempotencyKeyLength} characters; use a UUID, for example`
   }
   const chosen = (kind: Chosen["kind"], text: string): Chosen => ({ kind, text, ...guest !== undefined && { guest } })
   const given = idempotencyKey === undefined ? [] : [{ ...chosen("given", idempotencyKey), ...digestsOf(json, forms) }]
-  try {
-    return hasPrimaryKey(payload) ? [...given, chosen("primary", PrimaryKey.value(payload))] : given
-  } catch (error) {
-    return `its primaryKey threw: ${messageOf(error)}`
-  }
+  if (primaryKey === undefined) return given
+  if (Result.isFailure(primaryKey)) return `its primaryKey threw: ${messageOf(primaryKey.failure)}`
+  return [...given, chosen("primary", primaryKey.success)]
 }
 
 type Target = Pick<Call, "service" | "procedure">

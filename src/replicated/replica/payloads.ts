@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Cause, Exit, Predicate, Schema } from "effect"
+import { Cause, Exit, Predicate, PrimaryKey, Result, Schema } from "effect"
 import { messageOf } from "../../internal/messageOf.ts"
 import type { ActorKeys } from "../../model/ActorKey.ts"
 import { CheckedJson, nestsAtMost } from "../../model/Json.ts"
@@ -28,6 +28,8 @@ export interface Accepted {
    * commands has none, since older versions apply its entries too.
    */
   readonly forms?: ReadonlyArray<Schema.Json>
+  /** What the `primaryKey` of a call has returned or thrown. It runs with the check, and so under that time limit. */
+  readonly primaryKey?: Result.Result<string, unknown> | undefined
 }
 
 /** An accepted payload, or an error message. */
@@ -39,6 +41,12 @@ const lackOfKey = (actor: string, { fields, shape }: ActorKeys): string =>
 
 const hasKey = (payload: unknown, { schema }: ActorKeys): boolean =>
   Predicate.hasProperty(payload, "payload") && Predicate.hasProperty(payload, "key") && Schema.is(schema)(payload.key)
+
+/** A payload that any JSON matches may have a property of that name too. */
+const primaryKeyOf = (payload: unknown): Accepted["primaryKey"] =>
+  PrimaryKey.isPrimaryKey(payload) && Predicate.isFunction(payload[PrimaryKey.symbol])
+    ? Result.try(() => PrimaryKey.value(payload))
+    : undefined
 
 /**
  * Decodes the payload. For a log of commands it is encoded again: decoding may fill in values that depend on time or chance,
@@ -76,12 +84,13 @@ export const checkPayload = (
     return { problem: lacksKey ? `${fault}. ${lackOfKey(service, actorKeys)}` : fault }
   }
   if (isQuery) return { located, payload: decoded.value, json: null }
+  const primaryKey = primaryKeyOf(decoded.value)
   if (machine.isStored && request.idempotencyKey === undefined) {
-    return { located, payload: decoded.value, json: payload }
+    return { located, payload: decoded.value, json: payload, primaryKey }
   }
   try {
     const json = codec.encode(decoded.value)
-    return { located, payload: decoded.value, json, ...machine.isStored && { forms: [payload, json] } }
+    return { located, payload: decoded.value, json, primaryKey, ...machine.isStored && { forms: [payload, json] } }
   } catch (error) {
     return { problem: `the payload cannot be encoded again: ${messageOf(error)}` }
   }

@@ -1,6 +1,6 @@
 import { expect, it } from "@effect/vitest"
-import { Duration, Effect, Fiber, Logger, References, Schema } from "effect"
-import { Rpc, RpcGroup } from "effect/rpc"
+import { Context, Duration, Effect, Exit, Fiber, Layer, Logger, References, Schema } from "effect"
+import { Rpc, RpcGroup, RpcMiddleware } from "effect/rpc"
 import { Actor } from "@synod/synod"
 import { busyFor, TestCluster } from "@synod/synod/testing"
 import { isSurelyQuick } from "../../../src/replicated/machine/quickSchemas.ts"
@@ -80,6 +80,35 @@ it.effect("a node warns of endless checks once", () =>
     )
     expect(lines.filter((line) => /Form.Send.*backtracks/.test(line)).length).toBeOneOf([1, 2, 3])
   }))
+
+class Caller extends Context.Service<Caller, number>()("Caller") {}
+class Auth extends RpcMiddleware.Service<Auth, { provides: Caller }>()("Auth") {}
+
+const Desk = Actor.make("Desk", {
+  rpcs: RpcGroup.make(
+    Rpc.make("File", { payload: { ms: Schema.Int }, primaryKey: ({ ms }) => (busyFor(ms), "key") }),
+    Rpc.make("Enter").middleware(Auth),
+  ),
+})
+
+const desk = Actor.implement(Desk, {
+  provided: { Caller: Checked },
+  handlers: { File: () => Effect.void, Enter: () => Effect.void },
+}).provide(Layer.succeed(Auth, (next, { headers }) => Effect.provideService(next, Caller, Number(headers.ms))))
+
+it.effect.each(["primaryKey", "check of the caller"])(
+  "an endless %s costs only its own call",
+  (what) =>
+    Effect.gen(function* () {
+      const { Enter, File } = (yield* Desk.client)()
+      const call = (ms: number) => what === "primaryKey" ? File({ ms }) : Enter(undefined, { headers: { ms: `${ms}` } })
+      const exits = yield* Effect.forEach([0, 1e6, 0], (ms) => Effect.exit(call(ms)))
+      expect(exits.map(Exit.isSuccess)).toEqual([true, false, true])
+    }).pipe(
+      Effect.provide(TestCluster.layer({ services: [desk], timeLimits: true })),
+      Effect.provideService(References.MinimumLogLevel, "None"),
+    ),
+)
 
 const matching = (pattern: RegExp) => Schema.String.check(Schema.isPattern(pattern))
 const Words = matching(/^(\w+\s?)*$/)

@@ -34,6 +34,9 @@ const shortLimitOf = (length: number, usualMs: number | undefined): number =>
 const fading = 0.9
 const probationMs = 3_600_000
 
+/** A procedure, or the callers of a service, which are checked in the same way. */
+export type Subject = Pick<Procedure, "actorKeys" | "fullName" | "hasQuickPayload" | "timeLimitMs">
+
 /** What a check has found. */
 export interface Finding {
   readonly problem?: string
@@ -52,8 +55,7 @@ export interface Check<A extends Finding> {
 }
 
 const tooSlow = {
-  problem:
-    "checking the payload against its Schema took too long; look for a pattern that backtracks, or a slow filter",
+  problem: "its check took too long; look in its Schema for a pattern that backtracks, or a slow filter or primaryKey",
 }
 
 type Dependencies = Required<Pick<Timers, "after" | "clock" | "within">>
@@ -66,10 +68,10 @@ export class PayloadChecks {
   private probationEndsMs = -Infinity
   /** About the longest that a valid payload has taken lately, by its size. */
   private readonly usualMs = new Map<number, number>()
-  private readonly procedure: Procedure
+  private readonly procedure: Subject
   private readonly with: Dependencies
 
-  constructor(procedure: Procedure, dependencies: Dependencies) {
+  constructor(procedure: Subject, dependencies: Dependencies) {
     this.procedure = procedure
     this.with = dependencies
   }
@@ -101,7 +103,7 @@ export class PayloadChecks {
     if (finding.problem === undefined) this.usualMs.set(size, Math.max(ms, fading * (usualMs ?? ms)))
     else if (ms >= shortMs + briefMs && !isOnProbation) {
       this.probationEndsMs = beginMs + probationMs
-      warn(`a request for ${procedure.fullName} was refused: ${tooSlow.problem}`)
+      warn(`${procedure.fullName} was refused: ${tooSlow.problem}`)
     }
     if (ms >= shortTryMs) this.rest(Math.min(ms, briefMs))
     return finding
@@ -131,10 +133,10 @@ export class PayloadChecks {
   }
 }
 
-const ofNode = memoize((_: Timers) => new WeakMap<Procedure, PayloadChecks>())
+const ofNode = memoize((_: Timers) => new WeakMap<Subject, PayloadChecks>())
 
 /** The checks of a procedure at the node with these timers; `undefined` if they need no limit, or can have none. */
-export const payloadChecksOf = (procedure: Procedure, timers: Timers, host: Clock.Clock): PayloadChecks | undefined => {
+export const payloadChecksOf = (procedure: Subject, timers: Timers, host: Clock.Clock): PayloadChecks | undefined => {
   if (timers.within === undefined || procedure.hasQuickPayload()) return undefined
   const { after, clock = () => monotonicMs(host), within } = timers
   const checks = ofNode(timers).get(procedure) ?? new PayloadChecks(procedure, { after, clock, within })
