@@ -11,7 +11,7 @@ import { type ActorKey, ActorKeys, OfActor } from "../model/ActorKey.ts"
 import * as Partition from "../model/Partition.ts"
 import { partAt } from "../model/storable/Storable.ts"
 import { propsOf } from "../replicated/machine/annotations.ts"
-import { BucketOf, type Pinned } from "../replicated/machine/partitions/Placement.ts"
+import { BucketOf, onlyPicks, type Pinned } from "../replicated/machine/partitions/Placement.ts"
 import * as ReplicatedService from "../replicated/ReplicatedService.ts"
 import * as Admin from "./admin.ts"
 import { type Address, type Message, withTurn } from "./Current.ts"
@@ -97,7 +97,9 @@ const erased = (name: string, options: Options<ActorKey, Rpc.Any>): Contract => 
   const keys = new ActorKeys(name, options.key)
   const { addressOf, bucketOf, pin } = locating(name, keys, options.partitionKey)
   // A node checks the payload first. A client only makes a guess.
-  const ofPayload: BucketOf = (payload) => bucketOf(partAt(payload, ["key"]) as ActorKey)
+  const ofPayload: BucketOf = Object.assign((payload: Schema.Json) => bucketOf(partAt(payload, ["key"]) as ActorKey), {
+    mayBeSlow: options.partitionKey !== undefined && !onlyPicks(options.partitionKey),
+  })
   const rpcs = RpcGroup.make(
     ...options.rpcs.requests.values().map((rpc) => addressed(keys, rpc).annotate(BucketOf, ofPayload)),
   )

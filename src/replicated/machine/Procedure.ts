@@ -70,7 +70,7 @@ export interface Procedure {
   readonly bucketOf?: BucketOf | undefined
   readonly timeLimitMs: number
   readonly payload: SchemaCodec.JsonCodec<unknown>
-  /** Whether no input can make the decoding of its payload slow. */
+  /** Whether no input can make the check of its payload slow. */
   readonly hasQuickPayload: () => boolean
   readonly success: SchemaCodec.JsonCodec<unknown>
   /** Includes the errors of its middleware. */
@@ -188,15 +188,16 @@ const procedureOf = (service: Any, rpc: Rpc.Any): Procedure => {
   if (Option.isNone(timeLimit)) throw refuse('its TimeLimit is not a positive duration; write it like "30 seconds"')
   const codec = (schema: Schema.Top, what: string, make?: MakeCodec) =>
     codecOf(schema as Schema.Codec<unknown, unknown>, what, refuse, make)
+  const bucketOf = Context.get(annotations, BucketOf)
   return {
     fullName: `${service.name}.${rpc._tag}`,
     isReadOnly: Context.get(annotations, ReadOnly),
     access: accessOf(rpc),
     actorKeys: keysOf(rpc),
-    bucketOf: Context.get(annotations, BucketOf),
+    bucketOf,
     timeLimitMs: Duration.toMillis(timeLimit.value),
     payload: codec(payloadSchema, "its payload", (schema) => unshared(schema, parseOptionsOf(rpc))),
-    hasQuickPayload: () => isSurelyQuick(payloadSchema.ast),
+    hasQuickPayload: () => bucketOf?.mayBeSlow !== true && isSurelyQuick(payloadSchema.ast),
     success: codec(successSchema, "its success"),
     error: codec(errorOf(rpc), "its error"),
     defect: defectOf(rpc),

@@ -8,6 +8,7 @@ import { messageOf } from "../../internal/messageOf.ts"
 import type { ActorKeys } from "../../model/ActorKey.ts"
 import { CheckedJson, nestsAtMost } from "../../model/Json.ts"
 import type { Located } from "../machine/MachineState.ts"
+import type { Procedure } from "../machine/Procedure.ts"
 import { type Fullness, unavailable } from "../machine/Service.ts"
 import type { StateMachine } from "../machine/StateMachine.ts"
 import { maxDepth } from "../wire/limits.ts"
@@ -48,6 +49,13 @@ const primaryKeyOf = (payload: unknown): Accepted["primaryKey"] =>
     ? Result.try(() => PrimaryKey.value(payload))
     : undefined
 
+/** It also tries out a `partitionKey` that may be slow, since routing has no time limit. */
+export const decodePayload = (procedure: Procedure, payload: Schema.Json): Exit.Exit<unknown, Schema.SchemaError> => {
+  const decoded = procedure.payload.decode(payload)
+  if (procedure.bucketOf?.mayBeSlow === true && Exit.isSuccess(decoded)) procedure.bucketOf(payload)
+  return decoded
+}
+
 /**
  * Decodes the payload. For a log of commands it is encoded again: decoding may fill in values that depend on time or chance,
  * and these must be the same at every replica. An idempotency key needs that form too, to recognise an equal payload.
@@ -77,7 +85,7 @@ export const checkPayload = (
   if (!nestsAtMost(payload, maxDepth)) {
     return { problem: `the payload nests deeper than ${maxDepth} levels; make it flatter` }
   }
-  const decoded = codec.decode(payload)
+  const decoded = decodePayload(located.procedure, payload)
   if (Exit.isFailure(decoded)) {
     const fault = `the payload does not match its Schema: ${Cause.prettyErrors(decoded.cause)[0]?.message}`
     const lacksKey = actorKeys !== undefined && !hasKey(payload, actorKeys)

@@ -20,6 +20,7 @@ import type { ReplicatedClientService } from "../../replicated/client/Replicated
 import { keysOf, keysOfService } from "../../replicated/machine/annotations.ts"
 import { routingOf } from "../../replicated/machine/partitions/Placement.ts"
 import type { Any } from "../../replicated/machine/Service.ts"
+import { decodePayload } from "../../replicated/replica/payloads.ts"
 import { type Finding, payloadChecksOf } from "../../replicated/replica/turns/PayloadChecks.ts"
 import type { DirectResponse, HeaderFields } from "../../replicated/wire/http.ts"
 import { maxDepth } from "../../replicated/wire/limits.ts"
@@ -111,7 +112,7 @@ const payloadFor = ({ endpoint: { body }, key }: Target, given: Schema.Json): Pa
 }
 
 const mismatchOf = ({ endpoint, key }: Target, payload: Schema.Json): Finding => {
-  const decoded = endpoint.procedure.payload.decode(payload)
+  const decoded = decodePayload(endpoint.procedure, payload)
   if (Exit.isSuccess(decoded)) return {}
   const fault = `${Cause.prettyErrors(decoded.cause)[0]?.message}`
   return { problem: key === undefined ? `the payload does not match its Schema: ${fault}` : mismatchOfActor(fault) }

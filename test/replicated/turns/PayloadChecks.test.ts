@@ -3,6 +3,7 @@ import { Context, Duration, Effect, Exit, Fiber, Layer, Logger, References, Sche
 import { Rpc, RpcGroup, RpcMiddleware } from "effect/rpc"
 import { Actor } from "@synod/synod"
 import { busyFor, TestCluster } from "@synod/synod/testing"
+import { onlyPicks } from "../../../src/replicated/machine/partitions/Placement.ts"
 import { isSurelyQuick } from "../../../src/replicated/machine/quickSchemas.ts"
 
 const formOf = (ms: Schema.Codec<number>) =>
@@ -109,6 +110,28 @@ it.effect.each(["primaryKey", "check of the caller"])(
       Effect.provideService(References.MinimumLogLevel, "None"),
     ),
 )
+
+it.effect("an endless partitionKey costs only its own call", () => {
+  const options = { key: Schema.Int, rpcs: RpcGroup.make(Rpc.make("Ring")) }
+  const bellOf = (partitionKey: (key: number) => number) => Actor.make("Bell", { ...options, partitionKey })
+  const bell = Actor.implement(bellOf((ms) => (busyFor(ms), 0)), { handlers: { Ring: () => Effect.void } })
+  return Effect.gen(function* () {
+    const client = yield* bellOf(() => 0).client
+    yield* client(0).Ring()
+    expect(yield* Effect.flip(client(1e6).Ring())).toMatchObject({ problem: expect.stringContaining("took too long") })
+    yield* client(0).Ring()
+  }).pipe(
+    Effect.provide(TestCluster.layer({ services: [bell], timeLimits: true })),
+    Effect.provideService(References.MinimumLogLevel, "None"),
+  )
+})
+
+it("only a function that picks fields is surely quick", () => {
+  type Pick = (key: { team: string; name: string }) => unknown
+  const picking: Array<Pick> = [({ team }) => team, (key) => [key.team, key.name]]
+  const computing: Array<Pick> = [({ team }) => team.trim(), ({ team = String(1) }) => team, String]
+  expect([...picking, ...computing].filter(onlyPicks)).toEqual(picking)
+})
 
 const matching = (pattern: RegExp) => Schema.String.check(Schema.isPattern(pattern))
 const Words = matching(/^(\w+\s?)*$/)

@@ -11,7 +11,14 @@ import type { Stored } from "../../../model/table/Rows.ts"
 import type { AnyContract } from "../Service.ts"
 
 /** Finds the bucket of a call in the JSON of its payload. */
-export type BucketOf = (payload: Schema.Json) => number
+export interface BucketOf {
+  (payload: Schema.Json): number
+  /** Whether it runs code of the author's that may never end. A node then tries it under a time limit first. */
+  readonly mayBeSlow?: boolean
+}
+
+/** Whether a function surely has no call and no loop. Only speed depends on this. */
+export const onlyPicks = (pick: object): boolean => /^[\w\s(){},:]+=>[\w\s.,[\]]+$/.test(String(pick))
 
 /** Annotates a procedure. In a service with a `Placement`, one without it concerns all buckets of a partition. */
 export const BucketOf: Context.Reference<BucketOf | undefined> = Context.Reference<BucketOf | undefined>(

@@ -55,7 +55,7 @@ export interface Check<A extends Finding> {
 }
 
 const tooSlow = {
-  problem: "its check took too long; look in its Schema for a pattern that backtracks, or a slow filter or primaryKey",
+  problem: "its check took too long; look for a pattern that backtracks, or a slow filter, primaryKey or partitionKey",
 }
 
 type Dependencies = Required<Pick<Timers, "after" | "clock" | "within">>
