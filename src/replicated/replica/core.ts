@@ -132,7 +132,8 @@ export const makeCore: (
     const budget = new MemoryBudget(self, mostBytes, nowMs)
     const backlogs = new Defects.Backlogs((message) => fork(Effect.logWarning(message)))
     const onDefect = yield* Defects.make
-    yield* catchStrays
+    // Only real timers have a clock. A simulated node must leave its process alone.
+    if (timers.clock !== undefined) yield* catchStrays
     const refusesChanges = Context.get(context, ChangesInPlace) === "refused"
     const onCopy = (where: string, why: Error) => {
       if (refusesChanges && isChangeInPlace(why.cause)) throw why
