@@ -8,20 +8,29 @@ import { probe, Process, reporting, startProcess, supervise, untaken } from "./f
 
 const crash = Effect.flatMap(Process, ({ kill }) => Effect.andThen(Effect.delay(kill, 200), Effect.never))
 
-const poison = probe(() => crash, { retry: Schedule.recurs(0) }, "Poison")
-const innocent = probe((text) => Effect.sleep(text === "long" ? "25 seconds" : "1 second"))
-const shared = reporting(untaken(poison.job), untaken(innocent.job))
-inCluster(
-  "a job that ends its process three times is given up, and those that were lost with it are not",
-  function* () {
+const attemptsOf = ({ events }: ReturnType<typeof probe>) => events.filter((event) => event.startsWith("begin")).length
+
+const lone = probe(() => crash, { retry: Schedule.recurs(0) })
+const loneProgram = reporting(untaken(lone.job))
+inCluster("a job that ends its process three times is given up", function* () {
+  yield* Effect.andThen(lone.enqueue(["bad"]), supervise(loneProgram[0]))
+  yield* Effect.sleep("60 seconds")
+  expect([yield* textsOf("ann"), attemptsOf(lone)]).toEqual([["bad: Lost"], 3])
+}, { services: loneProgram })
+
+// Chance decides whose trial comes first. If it is that of the long job, the third loss does not show which is at fault.
+for (const seed of [1, 2, 3, 4, 5, 6]) {
+  const poison = probe(() => crash, { retry: Schedule.recurs(0) }, "Poison")
+  const innocent = probe((text) => Effect.sleep(text === "long" ? "25 seconds" : "1 second"))
+  const services = reporting(untaken(poison.job), untaken(innocent.job))
+  inCluster(`beside others it gets one more attempt at most, and they are not given up (seed ${seed})`, function* () {
     yield* Effect.all([innocent.enqueue(["a", "long", "b"]), poison.enqueue(["bad"])])
-    yield* supervise(shared[0])
-    yield* Effect.sleep("100 seconds")
+    yield* supervise(services[0])
+    yield* Effect.sleep("2 minutes")
     expect((yield* textsOf("ann")).toSorted()).toEqual(["a: done", "b: done", "bad: Lost", "long: done"])
-    expect(poison.events.filter((event) => event.startsWith("begin"))).toHaveLength(3)
-  },
-  { services: shared },
-)
+    expect(attemptsOf(poison)).toBeOneOf([3, 4])
+  }, { services, seed })
+}
 
 const unheard = probe(() => Effect.never)
 inCluster("without onResult, a job that is lost three times is listed with its attempts and its reason", function* () {
