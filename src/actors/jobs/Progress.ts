@@ -53,6 +53,8 @@ export type Mark = typeof Mark.Type
 /** What a Schedule needs to go on in another process. See `Retries.ts`. */
 export const History = Schema.Struct({
   steps: Schema.Natural,
+  /** The date of its set-up: the start of the first attempt that failed. */
+  beganMs: Schema.optionalKey(Schema.Finite),
   /** The first step, the latest ones, and those at which a part ended. */
   marks: Schema.Array(Mark),
   /** The failed attempts of an older version, which the Schedule has yet to count. */

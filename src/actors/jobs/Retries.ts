@@ -38,13 +38,32 @@ const skip = ({ inner, run }: ScheduleCallback): Effect.Effect<Decision, unknown
   return inner
 }
 
+/** Runs an effect as if it were that date. */
+const backdated = <A, E>(effect: Effect.Effect<A, E>, dateMs: number): Effect.Effect<A, E> =>
+  Effect.clockWith((clock) => {
+    let isOver = false
+    // A Schedule may keep the clock of its set-up.
+    const millis = () => isOver ? clock.currentTimeMillisUnsafe() : dateMs
+    const nanos = () => BigInt(Math.round(millis())) * 1_000_000n
+    return Effect.provideService(Effect.ensuring(effect, Effect.sync(() => isOver = true)), Clock.Clock, {
+      currentTimeMillisUnsafe: millis,
+      currentTimeMillis: Effect.sync(millis),
+      currentTimeNanosUnsafe: nanos,
+      currentTimeNanos: Effect.sync(nanos),
+      monotonicTimeNanosUnsafe: () => clock.monotonicTimeNanosUnsafe(),
+      monotonicTimeNanos: clock.monotonicTimeNanos,
+      sleep: (duration) => clock.sleep(duration),
+    })
+  })
+
 const replay = (step: Step, { atMs, refusals = [] }: Omit<Mark, "step">, error: unknown): Effect.Effect<unknown> => {
   let conditions = 0
   const onCallback = (callback: ScheduleCallback) => {
     const passed = skip(callback)
     return callback.kind === "while" && refusals.includes(conditions++) ? Cause.done() : passed
   }
-  return Effect.exit(withScheduleCallbacks(Effect.suspend(() => step(atMs, error)), { onCallback, onFailure() {} }))
+  const stepped = Effect.suspend(() => step(atMs, error))
+  return Effect.exit(backdated(withScheduleCallbacks(stepped, { onCallback, onFailure() {} }), atMs))
 }
 
 /** Takes a new step, and says how to replay it. */
@@ -64,11 +83,13 @@ const take = Effect.fnUntraced(function* (step: Step, at: Mark, error: unknown, 
   return { exit, mark }
 })
 
+type Dated = History & { readonly beganMs: number }
+
 /** A history with one more step. */
-const extended = ({ marks }: History, mark: Mark): History => {
+const extended = ({ beganMs, marks }: Dated, mark: Mark): Dated => {
   const [earlier, recent] = Arr.splitAt([...marks, mark], Math.max(0, marks.length + 1 - recentSteps))
   const needed = earlier.filter(({ refusals, step }) => step === 0 || refusals !== undefined)
-  return { steps: mark.step + 1, marks: [...needed.slice(0, 1 + turningSteps), ...recent] }
+  return { beganMs, steps: mark.step + 1, marks: [...needed.slice(0, 1 + turningSteps), ...recent] }
 }
 
 /** A Schedule that has taken some steps. */
@@ -99,24 +120,25 @@ export class Retries {
     this.schedule = schedule
   }
 
-  /** Decides about a failure that has just happened. */
-  readonly decide: (id: string, history: History | null, error: unknown) => Effect.Effect<Verdict> = Effect.fnUntraced(
-    { self: this },
-    function* (id, stored, error) {
-      const atMs = yield* Clock.currentTimeMillis
-      let history = stored ?? noSteps
-      const step = yield* this.resume(id, history, error)
-      for (let left = stored?.uncounted ?? 0; left > 0; left--) {
-        history = extended(history, (yield* take(step, { step: history.steps, atMs }, error, "skip")).mark)
-      }
-      const { exit, mark } = yield* take(step, { step: history.steps, atMs }, error, "run")
-      if (Exit.isFailure(exit)) {
-        return Pull.isDoneCause(exit.cause) ? { _tag: "GiveUp" } : { _tag: "Broken", cause: exit.cause }
-      }
-      const running = { step, mark, startMs: history.marks[0]?.atMs ?? atMs, input: error, decision: exit.value }
-      return { _tag: "Retry", pause: exit.value[1], history: extended(history, mark), running }
-    },
-  )
+  /** Decides about an attempt that began at this date, and has just failed. */
+  readonly decide: (id: string, history: History | null, error: unknown, beganMs: number) => Effect.Effect<Verdict> =
+    Effect.fnUntraced(
+      { self: this },
+      function* (id, stored, error, beganMs) {
+        const atMs = yield* Clock.currentTimeMillis
+        let history: Dated = { beganMs, ...stored ?? noSteps }
+        const step = yield* this.resume(id, history, error)
+        for (let left = stored?.uncounted ?? 0; left > 0; left--) {
+          history = extended(history, (yield* take(step, { step: history.steps, atMs }, error, "skip")).mark)
+        }
+        const { exit, mark } = yield* take(step, { step: history.steps, atMs }, error, "run")
+        if (Exit.isFailure(exit)) {
+          return Pull.isDoneCause(exit.cause) ? { _tag: "GiveUp" } : { _tag: "Broken", cause: exit.cause }
+        }
+        const running = { step, mark, startMs: history.marks[0]?.atMs ?? atMs, input: error, decision: exit.value }
+        return { _tag: "Retry", pause: exit.value[1], history: extended(history, mark), running }
+      },
+    )
 
   /** Call it once the job has stored the history of this verdict. */
   keep(id: string, running: Running): void {
@@ -148,8 +170,8 @@ export class Retries {
   }
 
   /** The Schedule after the steps of a history. A process replays each of those at most once. */
-  private readonly resume = Effect.fnUntraced({ self: this }, function* (id: string, history: History, error: unknown) {
-    const { marks, steps } = history
+  private readonly resume = Effect.fnUntraced({ self: this }, function* (id: string, history: Dated, error: unknown) {
+    const { beganMs, marks, steps } = history
     // An operator's retry begins a new history.
     const known = Option.getOrUndefined(
       Option.filter(
@@ -158,7 +180,7 @@ export class Retries {
       ),
     )
     this.kept.delete(id)
-    const step: Step = known?.step ?? (yield* Schedule.toStep(this.schedule))
+    const step: Step = known?.step ?? (yield* backdated(Schedule.toStep(this.schedule), beganMs))
     const from = known === undefined ? 0 : known.mark.step + 1
     for (const [place, mark] of marks.entries()) {
       for (let at = Math.max(from, mark.step); at < (marks[place + 1]?.step ?? steps); at++) {

@@ -3,7 +3,20 @@
  *
  * @module
  */
-import { Cause, Duration, Effect, Exit, Fiber, FiberSet, Formatter, Option, Result, Schedule, type Scope } from "effect"
+import {
+  Cause,
+  Clock,
+  Duration,
+  Effect,
+  Exit,
+  Fiber,
+  FiberSet,
+  Formatter,
+  Option,
+  Result,
+  Schedule,
+  type Scope,
+} from "effect"
 import { messageOf } from "../../internal/messageOf.ts"
 import { limitStalls } from "../../internal/time/stalls.ts"
 import type { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
@@ -133,11 +146,11 @@ export class Runner {
   }
 
   private conclude(job: Claimed, lease: Lease): Effect.Effect<Conclusion, never, ReplicatedClient> {
-    const decided = Effect.suspend(() => {
+    const decided = Effect.flatMap(Clock.currentTimeMillis, (beganMs) => {
       const { payloads } = this.work
       const payload = payloads().decode(JSON.parse(job.payload))
       if (Exit.isFailure(payload)) return this.decline(job)
-      return Effect.flatMap(this.attempt(job, lease, payload.value), (exit) => this.judge(job, lease, exit))
+      return Effect.flatMap(this.attempt(job, lease, payload.value), (exit) => this.judge(job, lease, exit, beganMs))
     })
     const guarded = Effect.scoped(Effect.andThen(limitBlocking(this.work), containing(decided)))
     return Effect.catchCause(guarded, (cause) => Effect.succeed(ended(failure(reasonOf(cause)))))
@@ -166,7 +179,12 @@ export class Runner {
     )
   }
 
-  private judge(job: Claimed, lease: Lease, exit: Exit.Exit<unknown, unknown>): Effect.Effect<Conclusion> {
+  private judge(
+    job: Claimed,
+    lease: Lease,
+    exit: Exit.Exit<unknown, unknown>,
+    beganMs: number,
+  ): Effect.Effect<Conclusion> {
     if (Exit.isSuccess(exit)) return Effect.succeed(this.answer(job, Result.succeed(exit.value), null))
     const error = reasonOf(exit.cause)
     const failed = Cause.findErrorOption(exit.cause)
@@ -176,7 +194,9 @@ export class Runner {
     // As with `Effect.retry`, only errors are retried, and no defects.
     if (Option.isNone(failed) || Cause.hasDies(exit.cause)) return Effect.succeed(ended(failure(error)))
     const broken = (problem: string) => ended(failure(`its "retry" ${problem}, after this error: ${error}`))
-    const verdict = this.retries.decide(job.held.id, job.history, failed.value).pipe(abandonedAfter(minStopTime, lease))
+    const verdict = this.retries.decide(job.held.id, job.history, failed.value, beganMs).pipe(
+      abandonedAfter(minStopTime, lease),
+    )
     return Effect.map(Effect.timeoutOption(verdict, Duration.max(this.work.timeout, minDecisionTime)), (found) => {
       if (Option.isNone(found)) return broken("took too long to decide")
       const { value: verdict } = found

@@ -33,6 +33,12 @@ const clockAt = (startMs: number): Clock.Clock => {
   }
 }
 
+/** Its pauses grow with the time since its set-up. */
+const byAge: Drawn = Schedule.fromStep(Effect.map(
+  Clock.currentTimeMillis,
+  (startMs) => (nowMs) => Effect.succeed([0, Duration.millis(Math.ceil((nowMs - startMs) / 10))]),
+))
+
 /** Each callback notes all that it sees, when its Effect runs. */
 const drawSchedule = (dice: Dice, depth: number, note: (line: string) => void): Drawn => {
   const ms = dice.oneOf(0, 70, 1000, 45_000)
@@ -47,6 +53,7 @@ const drawSchedule = (dice: Dice, depth: number, note: (line: string) => void): 
       Schedule.during(10 * ms),
       Schedule.duration(ms),
       Schedule.cron("*/5 * * * *", "UTC"),
+      byAge,
     )
   }
   const [inner, other] = [0, 1].map(() => drawSchedule(dice, dice.below(depth), note)) as [Drawn, Drawn]
@@ -104,10 +111,16 @@ const asJob = (processOf: (attempt: number) => number, onHistory = (_: History) 
     for (let number = 0;; number++) {
       const retries = processes.get(processOf(number)) ?? new Retries(schedule as Schedule.Schedule<unknown>)
       processes.set(processOf(number), retries)
+      const beganMs = yield* Clock.currentTimeMillis
       const error = yield* Effect.flip(
         Effect.provideService(attempt, Schedule.CurrentMetadata, retries.metadataOf("id", history)),
       )
-      const verdict: Effect.Success<ReturnType<Retries["decide"]>> = yield* retries.decide("id", history, error)
+      const verdict: Effect.Success<ReturnType<Retries["decide"]>> = yield* retries.decide(
+        "id",
+        history,
+        error,
+        beganMs,
+      )
       if (verdict._tag !== "Retry") return
       history = stored(verdict.history)
       onHistory(history)
@@ -146,7 +159,7 @@ it.effect("the attempts of an older version count, and their taps do not run aga
     const taps: Array<number> = []
     const phases = Schedule.concat(Schedule.recurs(2), Schedule.upTo(Schedule.exponential(100), { times: 3 }))
     const retries = new Retries(Schedule.tap(phases, ({ attempt }) => Effect.sync(() => taps.push(attempt))))
-    const after = (uncounted: number) => retries.decide("id", { steps: 0, marks: [], uncounted }, "down")
+    const after = (uncounted: number) => retries.decide("id", { steps: 0, marks: [], uncounted }, "down", 0)
     expect(yield* after(4)).toMatchObject({ _tag: "Retry", pause: Duration.millis(400), history: { steps: 5 } })
     expect([yield* after(5), taps]).toEqual([{ _tag: "GiveUp" }, [5]])
   }))
@@ -157,6 +170,7 @@ it.effect("a Schedule that dies is told from one that has ended", () =>
       "id",
       null,
       "down",
+      0,
     )
     expect(verdict._tag === "Broken" && Cause.squash(verdict.cause)).toBe("bug")
   }))
