@@ -9,7 +9,7 @@
 import { Array as Arr, Iterable, Option, Schema } from "effect"
 import { violated } from "../internal/invariant.ts"
 import { knobs } from "../internal/knobs.ts"
-import { contains, type Range } from "../model/Partition.ts"
+import { buckets, contains, type Range } from "../model/Partition.ts"
 import * as Table from "../model/Table.ts"
 import { cut } from "../replicated/machine/snapshot/json.ts"
 import {
@@ -54,29 +54,29 @@ const isOutgoing = ({ source, target }: Letter): boolean => source !== target
 
 const decodeEntry = Schema.decodeSync(Schema.fromJsonString(Outbox.Entry))
 
-/** A bucket that takes its letters always gets the next one, so a partition that is down holds up no other. */
-const hasRoom = ({ letters }: Channels, { source, target }: Channel): boolean => {
+/**
+ * Beyond the common room, each channel has a window, so a partition that is down holds up no other. The windows of all buckets add
+ * up to another common room. A table can count the letters in one, but not weigh them, so they are taken to be like this message.
+ */
+export const hasRoom = ({ letters }: Channels, { source, target }: Channel, entry: Outbox.Entry): boolean => {
   const share = Table.weight(Table.unlocked(letters)) / knobs.outboxWeight
   if (share < 1) return true
   // One channel that is stuck can bring the share to 1, and must not close its bucket to the others.
   const prefix = share < 1.5 ? [target, source] as const : [target] as const
-  return Table.count(Table.unlocked(letters), { prefix }) < (share < 2 ? limits.minWaitingLetters : 1)
+  const window = share < limits.maxFillForWindows ? knobs.outboxWeight / buckets : 0
+  return Table.count(Table.unlocked(letters), { prefix }) * Outbox.weightOf(entry) <= window
 }
-
-const crowded =
-  'too many messages wait for other partitions; one has no room for them, or "synod partitions" shows that it is down'
 
 const sentSoFar = ({ sent }: Channels, channel: Channel): Receipt =>
   Option.getOrElse(Table.get(sent, keyOf(channel)), () => ({ ...channel, number: 0 }))
 
-/** Why a channel does not take a message now. That then waits in its lane, and counts against the room of its sender. */
+/** Why the receiver does not want a message now. */
 export const refusalOf = (
   type: string,
   channels: Channels,
   channel: Channel,
   entry: Outbox.Entry,
 ): string | undefined => {
-  if (!hasRoom(channels, channel)) return crowded
   const { holds } = sentSoFar(channels, channel)
   return holds && Holds.reasonFor(type, entry, holds)
 }
@@ -85,7 +85,7 @@ export const refusalOf = (
 export const post = (
   channels: Channels,
   channel: Channel,
-  { fault: _fault, tier: _tier, ...entry }: Outbox.Entry,
+  { fault: _fault, pauseMs: _pauseMs, tier: _tier, ...entry }: Outbox.Entry,
   nowMs: number,
 ): Channels => {
   const last = sentSoFar(channels, channel)

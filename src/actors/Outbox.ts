@@ -64,6 +64,8 @@ export const Entry = Schema.Struct({
   /** One of the regular dates of a repeating timer, while `dateMs` is not. */
   gridMs: Schema.optionalKey(Schema.Finite),
   fault: Schema.optionalKey(Fault),
+  /** The latest pause of a message that has found its channel full. */
+  pauseMs: Schema.optionalKey(Schema.Natural),
   /** Whether a failed entry comes from a timer. Then it goes when its actor is deleted. */
   wasTimer: Schema.optionalKey(Schema.Literal(true)),
   /** The actor whose call or timer has begun its chain. Default: its sender. */

@@ -70,6 +70,21 @@ const channelOf = ({ contract, receivers }: Type, entry: Outbox.Entry, own: Rang
   return { source: contract.bucketOf(JSON.parse(entry.actor)), target }
 }
 
+const crowded =
+  'too many messages wait for other partitions; one has no room for them, or "synod partitions" shows that it is down'
+
+/** A message that its channel does not take waits in its lane, and counts against the room of its sender. */
+function* forward(type: Type, state: State, entry: Outbox.Entry, channel: Channel, now: Now): Program<State> {
+  const { system } = state
+  if (entry.bucket !== undefined) return yield* backOff(state, entry, misplaced, now)
+  if (!Channels.hasRoom(system, channel, entry)) {
+    return withSystem(state, { outbox: yield* Faults.awaitRoom(system.outbox, entry, crowded, now) })
+  }
+  const refusal = Channels.refusalOf(type.contract.name, system, channel, entry)
+  if (refusal !== undefined) return yield* backOff(state, entry, refusal, now)
+  return withSystem(state, Channels.post(system, channel, entry, now.nowMs))
+}
+
 /** Handles an entry that is due. */
 export function* deliver(type: Type, state: State, entry: Outbox.Entry, call: Call): Program<State> {
   const now = yield* nowOf(call)
@@ -89,12 +104,7 @@ export function* deliver(type: Type, state: State, entry: Outbox.Entry, call: Ca
     return change(state, Table.set(Faults.postponed(entry, limits.fullPauseMs, now)))
   }
   const channel = partition && channelOf(type, entry, partition)
-  if (channel !== undefined) {
-    if (entry.bucket !== undefined) return yield* backOff(state, entry, misplaced, now)
-    const refusal = Channels.refusalOf(type.contract.name, state.system, channel, entry)
-    if (refusal !== undefined) return yield* backOff(state, entry, refusal, now)
-    return withSystem(state, Channels.post(state.system, channel, entry, now.nowMs))
-  }
+  if (channel !== undefined) return yield* forward(type, state, entry, channel, now)
   if (variant._tag !== "Job") return yield* run(type, state, variant, now, call)
   return withSystem(state, { outbox: yield* Jobs.onDue(type, state.system, variant.entry, call) })
 }

@@ -33,6 +33,18 @@ export function* backOff(
   return Table.set(outbox, postponed(faulty, waitMs, now))
 }
 
+/** Postpones a message whose channel is full. That drains within a round trip as a rule, so the first pauses are short, and no fault. */
+export function* awaitRoom(
+  outbox: Outbox.Outbox,
+  entry: Outbox.Entry,
+  reason: string,
+  now: Now,
+): Program<Outbox.Outbox> {
+  const pauseMs = entry.pauseMs === undefined ? limits.firstLookMs : 2 * entry.pauseMs
+  if (pauseMs >= limits.firstRetryMs) return yield* backOff(outbox, entry, reason, now)
+  return Table.set(outbox, postponed({ ...entry, pauseMs }, pauseMs, now))
+}
+
 /** Lists an entry whose handler was stopped. One that has had its whole time limit must not cost others that again. */
 export function* stopped(outbox: Outbox.Outbox, entry: Outbox.Entry, stop: Stop, now: Now): Program<Outbox.Outbox> {
   const earlier = entry.fault?.allowance === "short" ? entry.fault : undefined

@@ -52,8 +52,11 @@ export const maxErrorLength = 1000
 /** The most that the payloads on a page of an operator's list weigh, unless it has only one. */
 export const fullPageWeight = 2 ** 20
 
-/** So many letters may wait for a bucket even while other buckets hold up half of the room. */
-export const minWaitingLetters = 100
+/** A message looks for room in its channel after this pause, which doubles each time. From `firstRetryMs` on, it is listed. */
+export const firstLookMs = 10
+
+/** While the letters of a type take so many common rooms, each bucket gets one message at a time. */
+export const maxFillForWindows = 4
 
 /** An outbox with so many times its common room takes no overflow from other partitions. */
 export const maxFillForOverflow = 8

@@ -6,6 +6,7 @@ import { Actor, Job, ReadOnly, ReplicatedClient } from "@synod/synod"
 import { Simulation, TestActor, TestCluster } from "@synod/synod/testing"
 import * as Admin from "../../src/actors/admin.ts"
 import { contractOf } from "../../src/actors/contract.ts"
+import { evenStart } from "../../src/model/Partition.ts"
 import { Knobs } from "../../src/testing/simulation/Knobs.ts"
 
 const outboxWeight = 100_000
@@ -78,12 +79,13 @@ const test = (
   name: string,
   body: () => Generator<Effect.Effect<unknown, unknown, ReplicatedClient | TestCluster>>,
   partitions = 1,
+  weight = outboxWeight,
 ) =>
   it.effect(name, () =>
     Effect.gen(body).pipe(
       Effect.provide(TestCluster.layer({ services: [server], partitions })),
       (test) => Simulation.run(test, { seed: 1 }),
-      Effect.provideService(Knobs, { outboxWeight }),
+      Effect.provideService(Knobs, { outboxWeight: weight }),
       Effect.provideService(References.MinimumLogLevel, "None"),
     ))
 
@@ -125,6 +127,7 @@ test("a sender to a partition that is down is refused in the end, and loses noth
   yield* Effect.forEach(other.nodes, other.crash)
   // Eve lives in the first partition, and Ann in the second.
   const accepted = yield* fill(() => pass("eve", to("ann")))
+  yield* Effect.sleep("2 seconds")
   const home = Effect.provideService(ReplicatedClient, (yield* ReplicatedClient).partitions!.home)
   expect((yield* home(listed)).rows[0]?.fault?.error).toContain("wait for other partitions")
   yield* Effect.forEach(other.nodes, other.restart)
@@ -192,3 +195,25 @@ test("two full partitions that pass messages back and forth never wait for each 
   yield* Effect.sleep("1 minute")
   expect([yield* countOf("ann"), yield* countOf("eve")]).toEqual([there, back])
 }, 2)
+
+for (const senders of [1, 2]) {
+  test(
+    `a burst flows to a healthy partition, while ${senders} of the senders wait for one that is down`,
+    function* () {
+      const inPartition = (at: number, name: string) =>
+        find(name, (bucket) => bucket >= evenStart(at, 3) && bucket < evenStart(at + 1, 3))
+      const down = yield* Effect.provide(TestCluster, (yield* TestCluster).other("partition-2"))
+      yield* Effect.forEach(down.nodes, down.crash)
+      for (let n = 0; n < senders; n++) {
+        yield* pass(inPartition(0, `bad ${n}`), to(inPartition(2, `far ${n}`), { count: 12, length: 100_000 }))
+        yield* Effect.sleep(200)
+      }
+      const friend = inPartition(1, "friend")
+      yield* pass(inPartition(0, "good"), to(friend, { count: 400, length: 0 }))
+      yield* Effect.sleep("2 seconds")
+      expect(yield* countOf(friend)).toBe(400)
+    },
+    3,
+    2 ** 20,
+  )
+}
