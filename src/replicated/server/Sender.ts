@@ -8,6 +8,7 @@
  */
 import { Buffer } from "node:buffer"
 import type { Update } from "../../internal/bindMetric.ts"
+import type { Timers } from "../../internal/time/Timers.ts"
 import type { SharedRoom } from "../replica/SharedRoom.ts"
 import { Outbox } from "../wire/frames.ts"
 import { maxSharedFrameLength } from "../wire/limits.ts"
@@ -20,11 +21,22 @@ interface Dependencies {
   readonly settings: Pick<Settings, "unsentBytes">
   readonly count: Record<"framesOut" | "bytesOut", Update>
   readonly scheduler: Scheduler
+  readonly timers: Timers
   readonly unread: SharedRoom
 }
 
 /** The client may read a frame of so many UTF-16 units slowly. The scheduler paces the requests with such answers. */
 const longFrameLength = 16_384
+
+/** It takes about as long to send a response of this length as to make it. So the node serves others for a moment in between. */
+const hugeLength = 2 ** 22
+const pauseMs = 15
+
+/** The responses that wait for the end of such a pause. */
+interface Pause {
+  readonly waiting: Array<readonly [text: string, isAnswer: boolean]>
+  readonly cancel: () => void
+}
 
 const cure = "connect again and continue from there"
 
@@ -33,6 +45,7 @@ export class Sender {
   /** The bytes of the long responses that have not left yet. */
   private longBytes = 0
   private releaseUnread: (() => void) | undefined
+  private pause: Pause | undefined
   private readonly outbox: Outbox
   private readonly client: SocketClient
   private readonly with: Dependencies
@@ -49,13 +62,29 @@ export class Sender {
 
   /** Sends a response, given as JSON. Unlike a change, an answer has been asked for. */
   send(text: string, isAnswer: boolean): void {
-    if (text.length < (isAnswer ? longFrameLength : maxSharedFrameLength)) return this.outbox.push(text)
-    this.outbox.flush()
-    this.sendLong(`[${text}]`)
+    if (text.length >= hugeLength) this.pause ??= this.beginPause()
+    if (this.pause === undefined) this.sendNow(text, isAnswer)
+    else this.pause.waiting.push([text, isAnswer])
   }
 
   close(): void {
+    this.pause?.cancel()
     this.releaseUnread?.()
+  }
+
+  private beginPause(): Pause {
+    const waiting: Pause["waiting"] = []
+    const cancel = this.with.timers.after(pauseMs, () => {
+      this.pause = undefined
+      for (const response of waiting) this.sendNow(...response)
+    })
+    return { waiting, cancel }
+  }
+
+  private sendNow(text: string, isAnswer: boolean): void {
+    if (text.length < (isAnswer ? longFrameLength : maxSharedFrameLength)) return this.outbox.push(text)
+    this.outbox.flush()
+    this.sendLong(`[${text}]`)
   }
 
   private sendShared(frame: string): void {

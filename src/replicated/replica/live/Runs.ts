@@ -10,6 +10,7 @@ import type { Procedure } from "../../machine/Procedure.ts"
 import type * as Provided from "../../machine/Provided.ts"
 import type { Runnable } from "../../machine/Runnable.ts"
 import type { Call } from "../../machine/Service.ts"
+import { cut } from "../../machine/snapshot/json.ts"
 import type { StateMachine } from "../../machine/StateMachine.ts"
 import { jsonOfExit } from "../../wire/frames.ts"
 import type { Exit } from "../../wire/messages.ts"
@@ -20,11 +21,14 @@ import { ReadIndex } from "./ReadIndex.ts"
 /** Answers that depend on the time are renewed when the log's time has moved this far. */
 const timeStepMs = 1000
 
+/** A long text is hashed faster in parts, whose bytes stay in the processor's cache. */
+const partLength = 32_768
+
 /** A hash, because texts may be long. */
 const digestOf = (text: string): string => {
   if (text.length < 64) return text
   const hash = new Sha256()
-  hash.add(text)
+  for (const part of text.length > partLength ? cut([text], partLength) : [text]) hash.add(part)
   return hash.hex()
 }
 
