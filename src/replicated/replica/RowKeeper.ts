@@ -7,6 +7,7 @@ import { Effect, Option, type Schema } from "effect"
 import { knobs } from "../../internal/knobs.ts"
 import { messageOf } from "../../internal/messageOf.ts"
 import { longRest, rest } from "../../internal/time/rest.ts"
+import { ofText } from "../../model/hash.ts"
 import type { RowStores } from "../../model/RowStore.ts"
 import type { Slot } from "../../model/Slot.ts"
 import type { Source } from "../../model/Text.ts"
@@ -42,6 +43,7 @@ export class RowKeeper {
   /** Set if the store does not open. */
   warning: string | undefined
   private sinceLook = 0
+  private hasPreloaded = false
   private isMovingIn = false
   private isWriteDue = false
   /** The tables whose checkpoint is under way. */
@@ -80,6 +82,7 @@ export class RowKeeper {
   moveLarge(): void {
     const { fork, heapLength, machine, machine: { isStored, records } } = this.with
     this.sinceLook = 0
+    if (isStored && !this.hasPreloaded) this.preloadIfNear()
     const large = isStored && this.warning === undefined ? tooLarge(records, heapLength) : []
     const tables = large.length > 0 ? machine.tables ??= this.create() : undefined
     if (tables !== undefined) {
@@ -101,7 +104,9 @@ export class RowKeeper {
     // A digest is updated from the version of the rows that it last saw, so it must catch up before the store moves.
     machine.catchUp()
     if (tables !== undefined && tables === this.frozen) return
-    const progress = { batches, underWay: leader.held.size, isOver: machine.surroundings.beginSlice() }
+    // If a slice is due anyway, one more for each write set would add up to a long stall.
+    const isOver = this.isWriteDue ? () => true : machine.surroundings.beginSlice()
+    const progress = { batches, underWay: leader.held.size, isOver }
     const waiting = tables === undefined ? 0 : tables.write(records, progress)
     if (tables !== undefined) this.follow(tables)
     this.isBehind = waiting > 1
@@ -146,6 +151,17 @@ export class RowKeeper {
       if (this.compaction === "done") this.compaction = undefined
       this.reclaim()
     })
+  }
+
+  /**
+   * Loading the engine stops a node for about 50 ms, and all nodes reach `heapLength` at the same slot. So each loads it earlier, at
+   * a length of its own, while the others make up the majority.
+   */
+  private preloadIfNear(): void {
+    const { heapLength, machine, origin, stores } = this.with
+    const share = 0.5 + 0.4 * (ofText(origin) >>> 0) / 2 ** 32
+    this.hasPreloaded = tooLarge(machine.records, share * heapLength).length > 0
+    if (this.hasPreloaded) stores.preload?.()
   }
 
   private create(): StoredTables | undefined {

@@ -57,6 +57,8 @@ export interface Engine {
   /** Engines of the same format can open each other's files. */
   readonly format: string
   readonly checkpoints: ReadonlyArray<string>
+  /** Loads its native code, if it can. */
+  preload?(): void
   /** Opens a copy of a checkpoint, or an empty database. */
   open(checkpoint: string | undefined): Database
   read(checkpoint: string): Reader

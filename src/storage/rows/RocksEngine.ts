@@ -8,7 +8,7 @@ import { Buffer } from "node:buffer"
 import * as fs from "node:fs"
 import { rm } from "node:fs/promises"
 import { crc32 } from "node:zlib"
-import { Effect } from "effect"
+import { Effect, Result } from "effect"
 import { makeDirectory, sync } from "../../internal/durable.ts"
 import type { Source } from "../../model/Text.ts"
 import { Damage, Missing } from "../sqlite/failures.ts"
@@ -134,6 +134,11 @@ export class RocksEngine implements Engine {
 
   get checkpoints(): ReadonlyArray<string> {
     return namesIn(this.directory).filter(isCheckpoint)
+  }
+
+  /** After a failure, `open` tries again, and says why. */
+  preload(): void {
+    Result.try(loadBinding)
   }
 
   open(checkpoint: string | undefined): Database {

@@ -303,6 +303,10 @@ export class Stores implements RowStores {
     this.files = new Copies(engine)
   }
 
+  preload(): void {
+    this.engine.preload?.()
+  }
+
   open(checkpoint?: string): RowStore {
     const db = this.engine.open(checkpoint)
     return new Store(db, checkpoint === undefined ? [] : savedIn(db))

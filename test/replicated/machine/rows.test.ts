@@ -189,6 +189,13 @@ it("a range takes one seek if the last one was as long, and `first` still reads 
   expect(scan.mock.results.map(({ value }) => value.pairs.length)).toEqual([2, 100])
 })
 
+it("the first step of a move ends with its slice, however many rows the table has had", () => {
+  const base = new Base(1, new Stores(new MemoryEngine(Effect.void)).open(), new RowCache(1000), 1600)
+  const { contents } = changed(over(base), Array.from({ length: 1600 }, (_, n) => [n, n]))
+  if (contents instanceof OnStore) contents.write({ batches: 0, underWay: 0, isOver: () => base.size === 10 })
+  expect(base.size).toBe(10)
+})
+
 it("a table moves into its store in short steps, which still outrun its new rows", () => {
   const base = newBase()
   let rows = over(base)

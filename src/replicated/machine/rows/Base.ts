@@ -185,12 +185,13 @@ export class Base {
   private readonly lastScans = new Map<string, Yield>()
   private readonly cache: RowCache
 
-  constructor(id: number, store: RowStore, cache: RowCache) {
+  /** `movingRows` is the size of a table that moves in from the heap. */
+  constructor(id: number, store: RowStore, cache: RowCache, movingRows = 0) {
     this.id = id
     this.store = store
     this.cache = cache
     this.size = store.count(under(this.spaceOf(undefined)))
-    this.backlog = this.size === 0 ? 0 : undefined
+    this.backlog = this.size === 0 ? movingRows : undefined
   }
 
   get indexNames(): ReadonlyArray<string> {

@@ -210,7 +210,7 @@ export class StoredTables {
     replace(
       records,
       table,
-      Rows.over(rows.header, OnStore.over(this.addBase(this.lastId + 1, table), rows.contents), rows),
+      Rows.over(rows.header, OnStore.over(this.addBase(this.lastId + 1, table, rows.size), rows.contents), rows),
     )
     this.hasMoved = true
   }
@@ -263,8 +263,8 @@ export class StoredTables {
     this.store.close()
   }
 
-  private addBase(id: number, { path, service }: Place): Base {
-    const base = new Base(id, this.store, this.cache)
+  private addBase(id: number, { path, service }: Place, movingRows?: number): Base {
+    const base = new Base(id, this.store, this.cache, movingRows)
     this.lastId = Math.max(this.lastId, id)
     this.places.set(base, { service, path })
     return base
