@@ -6,7 +6,7 @@
  *
  * @module
  */
-import { Context, Effect, Exit } from "effect"
+import { Effect, Exit } from "effect"
 import { contains, type Range } from "../model/Partition.ts"
 import * as Table from "../model/Table.ts"
 import type * as Wire from "../replicated/wire/calls.ts"
@@ -34,11 +34,12 @@ function* backOff(state: State, entry: Outbox.Entry, error: string, now: Now): P
 
 const handle = (type: Type, entry: Outbox.Entry, call: Call): Effect.Effect<Wire.Exit> =>
   Effect.suspend(() => {
-    const provided = entry.provided === undefined ? Context.empty() : type.decodeCaller(entry.provided, call)
+    const provided = entry.provided === undefined ? undefined : type.decodeCaller(entry.provided, call)
     if (typeof provided === "string") return Effect.die(new Error(provided))
     const room = new Room(entry.hops + 1, { type: type.contract.name, entry })
-    const context = Context.add(provided, Current, { _tag: "Delivery", room })
-    return Effect.provideContext(dispatch(entry.service, entry.procedure, JSON.parse(entry.payload)), context)
+    const called = dispatch(entry.service, entry.procedure, JSON.parse(entry.payload))
+    const delivered = Effect.provideService(called, Current, { _tag: "Delivery", room })
+    return provided === undefined ? delivered : Effect.provideContext(delivered, provided)
   })
 
 function* run(type: Type, state: State, { _tag, entry }: Outbox.Variant, now: Now, call: Call): Program<State> {

@@ -4,6 +4,7 @@
  * @module
  */
 import { violated } from "../internal/invariant.ts"
+import { memoizeLast } from "../internal/memoize.ts"
 import type * as Table from "../model/Table.ts"
 import { nameOfActor } from "../replicated/machine/Runnable.ts"
 import type { DueCall, DueHandler } from "../replicated/machine/Service.ts"
@@ -17,11 +18,15 @@ import * as Outbox from "./Outbox.ts"
 import { type State, type Type, withSystem } from "./Type.ts"
 
 /** Scheduled messages and jobs run no handler when they are due, so they need not wait for their actor's slow runs. */
-const ownersOf = (type: string, key: Table.Key): readonly [owner: string, sender?: string] => {
-  const [actor, kind, lane] = typeof key === "object" ? key : violated("the key of an entry has only one part")
-  const sender = nameOfActor(type, String(actor))
-  if (kind === "message") return [Outbox.receiverOf(String(lane)), sender]
-  return [kind === "timer" ? sender : `${kind} ${sender}`]
+const ownersIn = (type: string) => {
+  // The scheduler looks up a name faster if it has seen that very string.
+  const nameOf = memoizeLast((actor: string) => nameOfActor(type, actor))
+  return (key: Table.Key): readonly [owner: string, sender?: string] => {
+    const [actor, kind, lane] = typeof key === "object" ? key : violated("the key of an entry has only one part")
+    const sender = nameOf(String(actor))
+    if (kind === "message") return [Outbox.receiverOf(String(lane)), sender]
+    return [kind === "timer" ? sender : `${kind} ${sender}`]
+  }
 }
 
 const callOf = ({ fault, kind, procedure, service }: Outbox.Entry): DueCall | undefined =>
@@ -39,7 +44,7 @@ export const onDueOf = (type: Type): Handlers => ({
   outbox: inTurns<State, Outbox.Entry>(function* (state, entry, call) {
     return [yield* deliver(type, state, entry, call)]
   }, {
-    ownersOf: (key) => ownersOf(type.contract.name, key),
+    ownersOf: ownersIn(type.contract.name),
     callOf,
     *onStop(state, entry, stop, call) {
       return [

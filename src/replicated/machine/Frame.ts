@@ -35,6 +35,11 @@ export class Pending<Service> {
     return this.all
   }
 
+  /** The steps that leave a trace: the last one of each service, and those with changes. */
+  get lasting(): ReadonlyArray<Step<Service>> {
+    return this.all.filter((step) => step.encoded.length > 0 || step === this.latest(step.service))
+  }
+
   /** The step that the next call of this service builds on, if any. */
   latest(service: Service): Step<Service> | undefined {
     return this.byService.get(service)?.at(-1)

@@ -273,7 +273,8 @@ export class ServiceInstance {
     if (inherits !== undefined) return true
     const steps = calls === undefined ? [step] : calls.pending.steps
     if (isolation !== undefined) return isolation.commit(steps)
-    this.onResults(resultsOf(steps))
+    // A replayed call must still die of an earlier state that cannot be stored.
+    this.onResults(resultsOf(calls === undefined || frame.context.isReplayed ? steps : calls.pending.lasting))
     return true
   }
 
