@@ -158,9 +158,14 @@ export class DueWork<Frame> {
   }
 
   /** Runs all overdue deadlines, and handles as many due rows as the batch may. By default those are the earliest. */
-  runOverdue(timestamp: Timestamp, next: NextFrame<Frame>, nextRow?: () => DueRow | undefined): void {
+  runOverdue(
+    timestamp: Timestamp,
+    next: NextFrame<Frame>,
+    nextRow?: () => DueRow | undefined,
+    maxRows: number = maxDueRowsPerBatch,
+  ): void {
     this.runDeadlines(timestamp.nowMs, next)
-    while (this.runsRows && this.handledRows < maxDueRowsPerBatch) {
+    while (this.runsRows && this.handledRows < maxRows) {
       const row = nextRow === undefined ? this.rows.firstAt(timestamp) : nextRow()
       if (row === undefined) break
       this.handledRows++

@@ -98,6 +98,8 @@ export interface Pace {
   hasRows(service: ServiceInstance): boolean
   /** The next due row of a service, if one may run. It is nested if the due row of another service waits for it. */
   nextRow(service: ServiceInstance, isNested: boolean): DueRow | undefined
+  /** How many due rows a service may handle in this batch. */
+  maxRows?(service: ServiceInstance): number
   /** Whether the entry at this index may run. If not, the batch ends before it. */
   takes(index: number): boolean
   /** Whether a call whose locks are free again may run in this batch. If not, it goes back to its node's queue. */
@@ -374,13 +376,14 @@ export abstract class Evaluator extends MachineState {
   private runRows(service: ServiceInstance, seed: number, nextRow: (() => DueRow | undefined) | undefined): void {
     const { pace, runningDue } = this
     runningDue.add(service)
-    service.dueWork.runOverdue(this, (where, row) => {
+    const frameOf = (where: string, row?: DueRow) => {
       const speculation = this.mayMeetLocks(service)
         ? this.scheduler.speculationOfDueWork(service, pace && row)
         : undefined
       const reason: Reason = row === undefined ? { _tag: "Deadline" } : { _tag: "Row", row }
       return this.nextFrame({ service, where, reason }, seed, undefined, speculation)
-    }, nextRow)
+    }
+    service.dueWork.runOverdue(this, frameOf, nextRow, pace?.maxRows?.(service))
     runningDue.delete(service)
   }
 

@@ -21,6 +21,9 @@ export interface Located extends Chosen {
 /** The longest that calls wait for the rows of their service, by the service's time. */
 const maxWaitMs = 1000
 
+/** Time ends a slice first, except in a simulation. */
+const maxRowsOfBacklog = 1024
+
 /** The services without owners that have rows left, and until when their calls wait for those. It outlasts a stopped evaluator. */
 export type AwaitedUntil = Map<string, number>
 
@@ -59,6 +62,11 @@ export class Agendas {
 
   isBehind(service: ServiceInstance): boolean {
     return this.behind.has(service)
+  }
+
+  /** A batch costs as much as a hundred light rows. So a backlog whose owners take turns may use its whole slice. */
+  maxRows(service: ServiceInstance): number {
+    return this.behind.has(service) && this.of(service).hasOwners ? maxRowsOfBacklog : maxDueRowsPerBatch
   }
 
   hasRows(service: ServiceInstance): boolean {
@@ -104,7 +112,7 @@ export class Agendas {
   settle(cut: ReadonlySet<ServiceInstance>): void {
     for (const [service, agenda] of this.agendas) {
       const { handledRows } = service.dueWork
-      agenda.settle(cut.has(service) || handledRows >= maxDueRowsPerBatch)
+      agenda.settle(cut.has(service) || handledRows >= this.maxRows(service))
       if (handledRows > 0 || !agenda.isBehind) this.behind.delete(service)
       if (agenda.isBehind) this.behind.add(service)
       if (!this.isOverdue(service)) this.awaitedUntilMs.delete(service.service.name)

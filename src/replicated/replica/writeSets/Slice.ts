@@ -106,6 +106,10 @@ export class Slice implements Pace {
     return this.with.agendas.hasRows(service) || (this.plan._tag === "SlowRow" && this.plan.service === service)
   }
 
+  maxRows(service: ServiceInstance): number {
+    return this.with.agendas.maxRows(service)
+  }
+
   nextRow(service: ServiceInstance, isNested: boolean): DueRow | undefined {
     const { agendas } = this.with
     if (isNested && agendas.isBehind(service)) return undefined
