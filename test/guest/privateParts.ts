@@ -27,6 +27,7 @@ import { keepsSuspensions, releaseSuspensions } from "../../src/internal/private
 import { makeCatchStop } from "../../src/internal/private/denoStops.ts"
 import { wrapEmitters, wrapTimers } from "../../src/internal/private/denoCallbacks.ts"
 import * as Private from "../../src/internal/private/effect.ts"
+import { runMicrotasks } from "../../src/internal/private/runMicrotasks.ts"
 import { within } from "../../src/internal/time/timeLimit.ts"
 import { nameOf } from "../../src/model/storable/collections.ts"
 
@@ -209,6 +210,16 @@ export const privateParts: Record<string, () => unknown> = {
       hasGoneOn = true
     })
     assert(hasGoneOn)
+  },
+  "Deno: microtasks on demand": async () => {
+    const hasRun = await new Promise((resolve) =>
+      setImmediate(() => {
+        queueMicrotask(() => resolve(true))
+        runMicrotasks?.()
+        resolve(false)
+      })
+    )
+    assert(hasRun)
   },
   "Deno: the callbacks of timers": async () => {
     const undos = wrapTimers((callback) => () => callback("wrapped"))

@@ -7,6 +7,7 @@
 import { Context, type Option } from "effect"
 import { EventHeap } from "./EventHeap.ts"
 import { heapGrowth } from "./heapGrowth.ts"
+import { afterMicrotasks, isolated } from "./microtasks.ts"
 import { within } from "./timeLimit.ts"
 
 /** Starts one-shot timers; all delays are in milliseconds. */
@@ -23,6 +24,8 @@ export interface Timers {
   readonly heapGrowth?: () => number
   /** Calls back once the running code has ended. Virtual timers have it only on a node with time limits. */
   readonly soon?: (callback: () => void) => void
+  /** Runs a task whose time limits may cover promises: see `microtasks.ts`. Virtual timers lack it. */
+  readonly isolated?: (task: () => void) => void
 }
 
 /** `setTimeout` treats a longer delay as 0. */
@@ -69,7 +72,8 @@ const make = (): Timers => {
     clock: () => performance.now(),
     within,
     heapGrowth,
-    soon: (callback) => queueMicrotask(callback),
+    soon: afterMicrotasks,
+    isolated,
     after: (delayMs, callback) => {
       // NaN has no place in the order of the heap, and would block all other timers.
       if (Number.isNaN(delayMs)) throw new RangeError("a timer's delay is NaN ms; pass a number from 0 up")

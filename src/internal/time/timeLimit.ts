@@ -82,8 +82,12 @@ const attempt = <A>(limitMs: number, run: () => A): Option.Option<A> => {
 /** Returns the result of a function, or nothing if its time was up. Each call wakes a thread. In a web page there is no limit. */
 export const within = <A>(limitMs: number, run: () => A): Option.Option<A> => {
   if (!hasBuiltins) return Option.some(run())
-  const nowMs = performance.now()
-  markHeap(nowMs)
-  const nearMs = nowMs + limitMs - marginOf(limitMs)
+  markHeap(performance.now())
+  return withinMore(limitMs, run)
+}
+
+/** Like `within`, but `heapGrowth` still counts from the start of the last function. */
+export const withinMore = <A>(limitMs: number, run: () => A): Option.Option<A> => {
+  const nearMs = performance.now() + limitMs - marginOf(limitMs)
   return underLimit(() => performance.now() >= nearMs, () => attempt(limitMs, run))
 }

@@ -8,6 +8,7 @@
  */
 import { Scheduler } from "effect"
 import { builtin } from "../../internal/builtin.ts"
+import { afterMicrotasks } from "../../internal/time/microtasks.ts"
 
 /** Runs a task later, and returns a function that cancels it. */
 type Defer = (task: () => void) => () => void
@@ -19,16 +20,10 @@ const afterInput: Defer = (task) => {
   return () => clearImmediate(handle)
 }
 
-/** A bug here must end the process, and a rejection may only be logged. */
-const throwLater = (error: unknown): void =>
-  queueMicrotask(() => {
-    throw error
-  })
-
-/** Takes two microtasks, because outgoing frames leave after one. */
+/** Outgoing frames leave in a microtask. */
 const afterOutput: Defer = (task) => {
   let isWanted = true
-  void Promise.resolve().then().then(() => isWanted && task()).catch(throwLater)
+  afterMicrotasks(() => isWanted && task())
   return () => isWanted = false
 }
 

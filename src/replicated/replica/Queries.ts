@@ -5,6 +5,7 @@
  */
 import { type Context, Exit, Option } from "effect"
 import { knobs } from "../../internal/knobs.ts"
+import { finishPromises, withPromises } from "../../internal/time/microtasks.ts"
 import type { Obstacle } from "../machine/Obstacle.ts"
 import { type Reads, ReadSet } from "../machine/ReadSet.ts"
 import { ofRead, type Runnable } from "../machine/Runnable.ts"
@@ -50,7 +51,7 @@ export interface Basis {
   readonly hasCaller: boolean
 }
 
-interface Dependencies extends Pick<Core, "machine" | "timers" | "turns" | "seed"> {
+interface Dependencies extends Pick<Core, "machine" | "timers" | "turns" | "seed" | "isolated"> {
   readonly longReads: LongReads
   readonly momentOf: (service: ServiceInstance) => Timestamp
 }
@@ -143,7 +144,7 @@ export class Queries {
     const done: Array<Done> = []
     const run = () => this.runInto(done, jobs, limitMs)
     const isTimed = jobs.some(({ runnable }) => runnable.limitMs < Infinity)
-    const wasStopped = Option.isNone(isTimed ? within(togetherMs, run) : Option.some(run()))
+    const wasStopped = Option.isNone(isTimed ? withPromises(within, togetherMs, run) : Option.some(run()))
     tables?.prefetcher.learn()
     // A handler that has ended since the stop may have caught it as an error.
     const kept = wasStopped ? done.filter(({ isInTime }) => isInTime) : done
@@ -175,7 +176,9 @@ export class Queries {
     else soon(this.flush)
   }
 
-  private readonly flush = (): void => {
+  private readonly flush = (): void => this.with.isolated(() => this.runSlice())
+
+  private runSlice(): void {
     const { waiting, with: { timers, turns } } = this
     if (!turns.mayRun("reads", this.flush)) return
     const slow = waiting.takeSlow()
@@ -196,7 +199,9 @@ export class Queries {
     const { longReads, timers: { within }, turns } = this.with
     const beginMs = turns.nowMs()
     const read = () => this.read(job.query, job.awaited)
-    const reading = within === undefined || limitMs === Infinity ? read() : Option.getOrUndefined(within(limitMs, read))
+    const reading = within === undefined || limitMs === Infinity
+      ? read()
+      : Option.getOrUndefined(withPromises(within, limitMs, read))
     const ms = turns.nowMs() - beginMs
     if (reading === undefined) job.query = decodedAgain(job.query)
     else {
@@ -268,6 +273,7 @@ export class Queries {
     const locks = speculation && machine.transactions.locksToAwait(speculation.finish().lockSet, awaited)
     const { hasToldTime, mayKnowCaller: hasCaller, obstacle } = machine
     const basis = readSet && { reads: readSet.finish(), hasTime: hasToldTime || readSet.hasReadDate, hasCaller }
+    finishPromises()
     return { exit, hasToldTime, obstacle, locks, basis }
   }
 

@@ -58,7 +58,7 @@ export const outcomeOf = (cause: Cause.Cause<ProposeError>): Unanswered => {
   return isInDoubt ? unknown : unavailable(error.message)
 }
 
-interface Dependencies extends Pick<Core, "machine" | "origin" | "seed" | "soon"> {
+interface Dependencies extends Pick<Core, "machine" | "origin" | "seed" | "soon" | "isolated"> {
   readonly turns: Turns
   /** Whether an entry must wait for the due rows of its service. */
   readonly awaitsRows: (entry: Entry) => boolean
@@ -150,7 +150,7 @@ export class RequestQueue {
   wake(): void {
     if (this.isAwake) return
     this.isAwake = true
-    this.with.soon(this.turn)
+    this.with.soon(() => this.with.isolated(this.turn))
   }
 
   /** Makes the batch that follows a state, with at most so many requests. */

@@ -51,6 +51,8 @@ export interface Core {
   readonly self: NodeId
   /** Identifies this run of the replica. */
   readonly origin: string
+  /** Runs a task that runs handlers. Other code may run first, so call it only between two tasks. */
+  readonly isolated: (task: () => void) => void
   readonly log: ReplicatedLogService
   readonly submit: Submit
   readonly machine: StateMachine
@@ -155,6 +157,7 @@ export const makeCore: (
       ...tasks,
       self,
       origin,
+      isolated: timers.isolated ?? ((task) => task()),
       log,
       submit: submitTo(log, fork),
       machine,

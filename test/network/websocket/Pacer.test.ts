@@ -1,10 +1,9 @@
+import { setImmediate } from "node:timers/promises"
 import { expect, it } from "vitest"
 import { Pacer } from "../../../src/network/websocket/Pacer.ts"
 
-/** Lets all microtasks run. */
-const microtasks = async () => {
-  for (let count = 0; count < 100; count++) await Promise.resolve()
-}
+/** Lets all microtasks and ticks run. */
+const microtasks = () => setImmediate()
 
 /** A pacer on an event loop that the test turns. */
 const onLoop = () => {

@@ -30,7 +30,7 @@ export interface Client {
   dismiss(why: string): void
 }
 
-interface Dependencies extends Pick<Core, "machine" | "after" | "soon" | "turns"> {
+interface Dependencies extends Pick<Core, "machine" | "after" | "soon" | "isolated" | "turns"> {
   readonly queries: () => Queries
   readonly longReads: LongReads
   readonly metrics: LiveMetrics
@@ -227,6 +227,6 @@ export class LiveQueries {
 
   private step(client: Client, hasTurn: boolean): void {
     this.waiting.delete(client)
-    if (client.isReady) client.step(hasTurn)
+    this.with.isolated(() => client.isReady && client.step(hasTurn))
   }
 }

@@ -6,6 +6,7 @@
  * @module
  */
 import { violated } from "../../../internal/invariant.ts"
+import { finishPromises } from "../../../internal/time/microtasks.ts"
 import { defaultTimeLimitMs } from "../../machine/annotations.ts"
 import type { DueRow } from "../../machine/DueRows.ts"
 import type { Pace, Run } from "../../machine/Evaluator.ts"
@@ -168,6 +169,7 @@ export class Slice implements Pace {
   }
 
   finish(): void {
+    finishPromises()
     // The write set of many runs must not count against the last one.
     if (this.runs.length > 1) this.lap(this.current)
     else if (this.running !== undefined) this.running.ms = this.logMsOf(this.running, this.elapsedMs)
@@ -220,6 +222,7 @@ export class Slice implements Pace {
   /** Ends the run that is under way. The time from now on belongs to this class. */
   private lap(next: Slice["current"]): void {
     const { running } = this
+    if (running !== undefined) finishPromises()
     const nowMs = this.with.turns.nowMs()
     const spentMs = nowMs - this.lapMs
     const ms = running === undefined ? spentMs : Math.max(spentMs, running.ms, this.logMsOf(running, spentMs))

@@ -10,6 +10,7 @@
  * @module
  */
 import { Option } from "effect"
+import { withPromises } from "../../../internal/time/microtasks.ts"
 import { exempt } from "../../../internal/time/stalls.ts"
 import type { Task } from "../../machine/deploy/Upkeep.ts"
 import type { Evaluation, Run } from "../../machine/Evaluator.ts"
@@ -106,7 +107,7 @@ export class TimeLimits {
     const within = evaluator.isTimed(batch) || slice.hasChosenRows ? this.with.timers.within : undefined
     const run = () => contain(this.with.onDefect, () => slice.procedures, () => evaluator.evaluate(batch, slice))
     const limitMs = this.limitOf(plan)
-    const evaluation = within === undefined ? exempt(run) : Option.getOrUndefined(within(limitMs, run))
+    const evaluation = within === undefined ? exempt(run) : Option.getOrUndefined(withPromises(within, limitMs, run))
     if (evaluation === undefined) {
       evaluator.discard()
       if (plan._tag === "Quick" || !this.isShortTry(plan.runnable)) return this.stopped(slice, limitMs)

@@ -1,0 +1,73 @@
+/**
+ * Brings the promises that a handler leaves behind under its time limit. They would go on right after its batch, before that has
+ * left the node. So an endless loop there would hang one leader after the other.
+ *
+ * A host has one queue of microtasks, and a stop drops all that are in it. So we empty it before any handler runs. Then it holds only
+ * what handlers have added, and we can empty it again after each. That is impossible within a microtask.
+ *
+ * @module
+ */
+import type { Option } from "effect"
+import { builtin, hasBuiltins } from "../builtin.ts"
+import { once } from "../memoize.ts"
+import { runMicrotasks } from "../private/runMicrotasks.ts"
+import { type within, withinMore } from "./timeLimit.ts"
+
+/** A task is *isolated* if it has begun with an empty queue. It is *limited* while it runs handlers. */
+let state: "outside" | "isolated" | "limited" | "draining" = "outside"
+
+/** When the time of those handlers is up. */
+let endMs = 0
+
+/** The time for the promises of a handler that had none left for them. */
+const leftoverMs = 250
+
+const drain = (): void => {
+  const before = state
+  state = "draining"
+  runMicrotasks?.()
+  state = before
+}
+
+/** Runs the waiting microtasks, and then a task. Call it only where the event loop could have run them too. */
+export const isolated = (task: () => void): void => {
+  if (state !== "outside") return task()
+  state = "isolated"
+  try {
+    drain()
+    task()
+  } finally {
+    state = "outside"
+  }
+}
+
+/** Runs handlers under a limit. In an isolated task, that covers their promises. */
+export const withPromises = <A>(limit: typeof within, limitMs: number, run: () => A): Option.Option<A> => {
+  if (state !== "isolated") return limit(limitMs, run)
+  drain()
+  state = "limited"
+  endMs = performance.now() + limitMs
+  try {
+    const result = limit(limitMs, run)
+    if (performance.now() >= endMs) withinMore(leftoverMs, drain)
+    return result
+  } finally {
+    state = "isolated"
+  }
+}
+
+/** Call it after each handler. Its promises then go on within its time, until they wait for a timer or for input. */
+export const finishPromises = (): void => {
+  if (state === "limited" && performance.now() < endMs) drain()
+}
+
+const host = once(() => ({ process: builtin("node:process"), timers: builtin("node:timers") }))
+
+/** Calls back once the running code and all microtasks have ended. No stop drops the callback, and no drain runs it. */
+export const afterMicrotasks = (callback: () => void): void => {
+  if (!hasBuiltins) return queueMicrotask(callback)
+  const { process, timers } = host()
+  if (state === "limited" || state === "draining") return void timers.setImmediate(callback)
+  const onTick = () => state === "outside" ? callback() : timers.setImmediate(callback)
+  void Promise.resolve().then(() => process.nextTick(onTick))
+}
