@@ -32,7 +32,7 @@ const loadedBy = (...roots: ReadonlyArray<string>) => {
 const server = /^src\/(storage|protocols|services\/http|replicated\/(replica|server))\//
 
 it("the root entry loads nothing from Node", () => {
-  expect(loadedBy("src/mod.ts")(/^(?!src\/|effect\b)/)).toEqual(["crc-32", "sorted-btree/extended/index.js"])
+  expect(loadedBy("src/mod.ts")(/^(?!src\/|effect\b)/)).toEqual(["crc-32", "sorted-btree/extended/bulkLoad.js"])
 })
 
 it("the root entry, which pages bundle, loads no server and no workflow engine", () => {

@@ -3,10 +3,10 @@
  *
  * @module
  */
-import { BTreeEx } from "sorted-btree/extended/index.js"
+import { bulkLoad } from "sorted-btree/extended/bulkLoad.js"
 
 /** Values by key. Versions of a tree share their nodes. */
-export type Tree<K, V> = BTreeEx<K, V>
+export type Tree<K, V> = ReturnType<typeof bulkLoad<K, V>>
 
 /** Stands for a key in a search, and says how another key compares with it. So a search can start between two keys. */
 type Probe<K> = (key: K) => number
@@ -24,7 +24,7 @@ export const loader = <K>(order: (a: K, b: K) => number): <V>(keys: Array<K>, va
     if (isProbe(a)) return isProbe(b) ? 0 : -a(b)
     return isProbe(b) ? b(a) : order(a, b)
   }
-  return (keys, values) => BTreeEx.bulkLoad(keys, values, nodeSize, compare)
+  return (keys, values) => bulkLoad(keys, values, nodeSize, compare)
 }
 
 /** The pairs whose keys are on side 0, in order. `side` must not fall as the keys rise. The first costs O(log n). */
