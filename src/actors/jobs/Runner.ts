@@ -17,9 +17,11 @@ import {
   Schedule,
   type Scope,
 } from "effect"
+import { logSafely } from "../../internal/logging.ts"
 import { messageOf } from "../../internal/messageOf.ts"
 import { limitStalls } from "../../internal/time/stalls.ts"
 import type { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
+import { shortenDefect } from "../../replicated/machine/longDefects.ts"
 import { toMs } from "../../services/stores/rows.ts"
 import { HostCommand } from "../../services/workers.ts"
 import { faultIn } from "../unreadable.ts"
@@ -89,6 +91,13 @@ const unprintable = "its error cannot be printed; look for a getter or a toJSON 
 
 const reasonOf = (cause: Cause.Cause<unknown>): string =>
   shortened(Result.getOrElse(Result.try(() => Cause.prettyErrors(cause).map(textOf).join("; ")), () => unprintable))
+
+/** The job keeps only the message of a defect, so its stack goes into the log. */
+const logDefect = (cause: Cause.Cause<unknown>): Effect.Effect<void> =>
+  Effect.catchDefect(
+    Effect.suspend(() => logSafely(Effect.logError("a job has died", Cause.die(shortenDefect(Cause.squash(cause)))))),
+    () => Effect.logError(`a job has died, and ${unprintable}`),
+  )
 
 /** How an attempt has ended. A retry comes with its running Schedule. */
 type Conclusion =
@@ -192,7 +201,9 @@ export class Runner {
       return Effect.succeed(this.answer(job, Result.fail(failed.value), error))
     }
     // As with `Effect.retry`, only errors are retried, and no defects.
-    if (Option.isNone(failed) || Cause.hasDies(exit.cause)) return Effect.succeed(ended(failure(error)))
+    if (Option.isNone(failed) || Cause.hasDies(exit.cause)) {
+      return Effect.as(logDefect(exit.cause), ended(failure(error)))
+    }
     const broken = (problem: string) => ended(failure(`its "retry" ${problem}, after this error: ${error}`))
     const verdict = this.retries.decide(job.held.id, job.history, failed.value, beganMs).pipe(
       abandonedAfter(minStopTime, lease),

@@ -1,12 +1,13 @@
 /** Jobs, and the results that return from them. */
 import { expect } from "@effect/vitest"
-import { Effect, Layer, Result, Schedule, Schema } from "effect"
+import { Cause, Effect, Layer, Logger, Result, Schedule, Schema } from "effect"
 import { Workflow } from "effect/workflow"
 import { type Actor, Job } from "@synod/synod"
 import { WorkflowEngine, WorkflowJob } from "@synod/synod/effect"
 import { TestCluster } from "@synod/synod/testing"
 import { keyOf } from "../../../src/actors/Outbox.ts"
 import { admin, entries, Inbox, inbox, inCluster, Refused, room, run, textsOf } from "../fixture.ts"
+import { probe, startProcess, untaken } from "./fixture.ts"
 
 /** A job whose attempts a test can see. Texts that begin with "dead" fail. */
 const hook = (options: { concurrency?: number; work?: Effect.Effect<void> } = {}) => {
@@ -187,3 +188,15 @@ inCluster("the result of a cancelled job that a deploy cannot read holds up no l
   yield* Effect.andThen(changed.enqueue(undefined, "a"), Effect.sleep("2 seconds"))
   expect([yield* textsOf("ann"), yield* entries]).toMatchObject([['"a" A'], [{ kind: "failed" }]])
 }, reporting(Counted))
+
+const buggy = probe(function readsNull() {
+  throw new TypeError("a bug")
+})
+const buggyProgram = reporting(untaken(buggy.job))
+inCluster("a worker logs the stack of a defect, also if onResult takes the failure", function* () {
+  const lines: Array<string> = []
+  const logger = Logger.make(({ cause }) => void lines.push(Cause.pretty(cause)))
+  yield* Effect.provide(startProcess("worker", buggyProgram.services[0]!), Logger.layer([logger]))
+  yield* Effect.andThen(buggy.enqueue(["a"]), Effect.sleep("1 second"))
+  expect(lines).toEqual([expect.stringMatching(/a bug[^]*readsNull/)])
+}, buggyProgram)
