@@ -141,3 +141,16 @@ inCluster("a retry of a result that the nodes cannot read says that it stays asi
     expect.stringContaining("cannot read 1 message"),
   ])
 }, { services: [room([Half], { onResult: { Half: () => Effect.void } }), inbox()] })
+
+inCluster("a list says that messages are on their way to a partition that is down", function* () {
+  const other = yield* Effect.provide(TestCluster, (yield* TestCluster).other("partition-1"))
+  const list = said(Messages.list(undefined, true, 9))
+  expect(yield* list).toEqual(["no message, timer or job waits"])
+  yield* Effect.forEach(other.nodes, other.crash)
+  // Eve lives in the first partition, and Ann in the second.
+  yield* run(() => Inbox.send("ann").Put({ text: "hello" }), { team: "eve", name: "hall" })
+  expect(yield* list).toEqual([
+    expect.stringContaining("from Room are on their way"),
+    expect.stringContaining("partition 1"),
+  ])
+}, { partitions: 2 })

@@ -9,11 +9,12 @@ import { contractOf } from "../../actors/admin.ts"
 import { leaseOf } from "../../actors/jobs/Progress.ts"
 import { type Entry, keyOf, type Variant, variantOf } from "../../actors/Outbox.ts"
 import { counted } from "../../internal/counted.ts"
-import type { Partition } from "../../model/Partition.ts"
+import { buckets, type Partition } from "../../model/Partition.ts"
 import type { Cursor } from "../../model/Table.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import { service as partitionsService } from "../../replicated/wire/partitions.ts"
 import { saysNoProcedure } from "../../replicated/wire/wording.ts"
+import * as Letters from "../../services/partitions/letters.ts"
 import { allClusters, atPartition } from "../deployment.ts"
 import { failure } from "../failure.ts"
 import { fieldsOf, print, printAll, printError, startOf } from "../output.ts"
@@ -137,6 +138,22 @@ const cellsOf = (found: Found) => {
   return [id, kind, state, nameOf(sender), nameOf(receiver), procedure, `${attempts}`, error].map(startOf)
 }
 
+const hasLetters = Effect.fnUntraced(function* ({ partition, type }: Keeper) {
+  if (partition === undefined) return false
+  const client = yield* atPartition(partition, Letters.contractOf(type).client)
+  return (yield* client["~letters.Waiting"]({ range: { from: 0, to: buckets }, after: null, limit: 1 })).length > 0
+})
+
+/** Such a message has left its outbox, and may have arrived already. So it has no id. */
+const mentionLetters = Effect.fnUntraced(function* (types: ReadonlyArray<Keeper>) {
+  const senders = new Set((yield* Effect.filter(types, hasLetters, { concurrency })).map(({ type }) => type))
+  if (senders.size === 0) return
+  const names = [...senders].join(", ")
+  yield* printError(
+    `Further messages from ${names} are on their way to another partition; "synod partitions" counts them.`,
+  )
+})
+
 /** Prints up to `limit` entries that are stuck or have failed. With `wantsAll`, also those that only wait. */
 export const list = Effect.fnUntraced(function* (type: string | undefined, wantsAll: boolean, limit: number) {
   const { lack, types } = yield* typesOf(type)
@@ -147,6 +164,7 @@ export const list = Effect.fnUntraced(function* (type: string | undefined, wants
     yield* printAll(shown.map(describe), shown.length === 0 ? none : tableOf([head, ...shown.map(cellsOf)]))
   }
   if (found.length > limit) yield* printError(`There are more than these ${limit}. Raise --limit to see them.`)
+  if (lack !== undefined || wantsAll) yield* mentionLetters(types)
   if (lack !== undefined) return yield* Effect.fail(lack)
 })
 
