@@ -58,7 +58,7 @@ interface Node<K, V = unknown> {
 }
 
 /** The position of the first key that passes a test, by bisection. */
-const firstThat = <K>(keys: ReadonlyArray<K>, passes: (key: K) => boolean): number => {
+export const firstThat = <K>(keys: ReadonlyArray<K>, passes: (key: K) => boolean): number => {
   let low = 0
   for (let high = keys.length; low < high;) {
     const middle = (low + high) >> 1

@@ -9,7 +9,7 @@ export const slip: Slip = {
   hint: { service: "bank" },
   edits: [{
     file: "src/replicated/machine/transactions/locks.ts",
-    from: " && claims.size === 0",
+    from: "if (claims.length === 0) ",
     to: "",
   }],
   witness: Effect.gen(function* () {

@@ -20,7 +20,6 @@ import {
   type Job,
   nameOfJob,
   onGrid,
-  OpenTransaction,
   type TransactionRecords,
   Transactions,
   Waiter,
@@ -134,9 +133,7 @@ export class Scheduler {
   }
 
   stillBlocks({ lockSet, rank }: Blocker): boolean {
-    return this.transactions.locks.conflictsOf(lockSet).some((other) =>
-      other instanceof OpenTransaction && other.rank.name === rank.name
-    )
+    return this.transactions.held.conflictsOf(lockSet).some((other) => other.rank.name === rank.name)
   }
 
   /** Gives a read a place in the queue, or its turn at once. */
@@ -212,9 +209,9 @@ export class Scheduler {
     }
     if (ticket.number >= firstUpdatingAttempt && !transactions.followsOldRules) result.lockSet.addUpdates()
     const claim = { lockSet: result.lockSet, rank: open.rank }
-    if (transactions.blockersOf(claim).length > 0) {
+    if (transactions.blockerOf(claim) !== undefined) {
       transactions.wound(claim.lockSet, claim.rank)
-      if (transactions.blockersOf(claim).length > 0) return this.wait(call, claim, Infinity)
+      if (transactions.blockerOf(claim) !== undefined) return this.wait(call, claim, Infinity)
     }
     transactions.grant(open, result)
     return kept
@@ -230,12 +227,13 @@ export class Scheduler {
 
   private waitIfLocked(job: Job, lockSet: LockSet): Answer | undefined {
     const { runner: { timestamp: { nowMs } }, transactions } = this
-    if (transactions.locks.conflictsOf(lockSet).length === 0) return undefined
+    if (!transactions.locks.hasConflict(lockSet)) return undefined
     const earlier = transactions.waiters.find(job) ?? (this.woken?.name === nameOfJob(job) ? this.woken : undefined)
-    const blockers = transactions.blockersOf({ lockSet, rank: this.rankOf(job, lockSet, earlier) })
     // Due work keeps no lock, so it delays nobody by passing the queue. A row without a place would never get a turn behind it.
     const passesQueue = job._tag === "Due" && !transactions.followsOldRules
-    const blocker = blockers.find((other) => !passesQueue || other instanceof OpenTransaction)
+    const blocker = passesQueue
+      ? transactions.held.conflictsOf(lockSet)[0]
+      : transactions.blockerOf({ lockSet, rank: this.rankOf(job, lockSet, earlier) })
     if (blocker === undefined) return undefined
     if (job._tag === "Due") this.blockersOfDueWork.set(job.name, { lockSet, rank: blocker.rank })
     if (earlier !== undefined && transactions.waiters.has(earlier)) return waiting
@@ -246,14 +244,14 @@ export class Scheduler {
 
   /** Due work queues only for the locks that are in its way. The others, as that on the lane of a message, would hold up its sender. */
   private contested({ locks }: LockSet): LockSet {
-    const isContested = (lock: Lock) => this.transactions.locks.conflictsOf(new LockSet([lock])).length > 0
+    const isContested = (lock: Lock) => this.transactions.locks.hasConflict(new LockSet([lock]))
     return new LockSet(locks.filter((lock) => lock._tag === "Shared" || isContested(lock)))
   }
 
   /** A job outside any transaction wounds nobody. So it counts as younger than all holders, whatever their clocks say. */
   private rankOf(job: Job, lockSet: LockSet, earlier: Waiter | undefined): Rank {
     const { dateMs, nowMs } = this.runner.timestamp
-    const youngest = this.transactions.locks.conflictsOf(lockSet).findLast((other) => other instanceof OpenTransaction)
+    const youngest = this.transactions.held.conflictsOf(lockSet).at(-1)
     const beganMs = Math.max(earlier?.rank.beganMs ?? dateMs ?? nowMs, (youngest?.rank.beganMs ?? -Infinity) + 1)
     return { beganMs: Math.min(beganMs, Number.MAX_SAFE_INTEGER), name: nameOfJob(job) }
   }

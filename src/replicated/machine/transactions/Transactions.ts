@@ -413,6 +413,8 @@ export class TransactionRecords {
   /** The open transactions whose home must be asked to abort them. */
   readonly wounded: Set<OpenTransaction> = new Set()
   readonly locks: LockTable<OpenTransaction | Waiter> = new LockTable()
+  /** The same, without the waiters. */
+  readonly held: LockTable<OpenTransaction> = new LockTable()
   readonly waiters: Waiters = new Waiters()
   readonly decisions: Decisions
   /** Nothing expires before this time. */
@@ -444,14 +446,19 @@ export class TransactionRecords {
     )
   }
 
+  /** One of those, at a cost that hardly grows with the queue. */
+  blockerOf(claim: Claim): OpenTransaction | Waiter | undefined {
+    return this.locks.olderConflictOf(claim) ?? this.held.conflictsOf(claim.lockSet, claim.rank.name).at(-1)
+  }
+
   /**
    * The locks for which a read must wait; `undefined` if its answer is good. Another cluster may have committed a transaction
    * that is still open here. One that is decided here hides nothing. Neither does one that got its locks after the read had
    * its turn for them, since it cannot have committed before the read began.
    */
   locksToAwait(lockSet: LockSet, awaited: ReadonlyArray<Lock> = []): ReadonlyArray<Lock> | undefined {
-    const mayBeCommitted = (other: Claim) => other instanceof OpenTransaction && !other.isAtHome
-    return this.locks.conflictsOf(lockSet.without(awaited)).some(mayBeCommitted) ? bounded(lockSet).locks : undefined
+    const mayBeCommitted = (other: OpenTransaction) => !other.isAtHome
+    return this.held.conflictsOf(lockSet.without(awaited)).some(mayBeCommitted) ? bounded(lockSet).locks : undefined
   }
 
   write(write: TransactionWrite, nowMs: number): void {
@@ -493,6 +500,7 @@ export class TransactionRecords {
     open.add(grant)
     this.lengths.take(open.owners, open.length - before)
     this.locks.add(open, grant.lockSet)
+    this.held.add(open, grant.lockSet)
   }
 
   protected addWaiter(waiter: Waiter): void {
@@ -504,6 +512,7 @@ export class TransactionRecords {
   private enter(open: OpenTransaction): void {
     this.open.set(open.name, open)
     this.locks.add(open)
+    this.held.add(open)
     this.places.take(open.owners, 1)
     this.lengths.take(open.owners, open.length)
     if (open.isWounded) this.wounded.add(open)
@@ -514,6 +523,7 @@ export class TransactionRecords {
     this.open.delete(open.name)
     this.wounded.delete(open)
     this.locks.delete(open)
+    this.held.delete(open)
     this.places.take(open.owners, -1)
     this.lengths.take(open.owners, -open.length)
   }
@@ -607,8 +617,8 @@ export class Transactions extends TransactionRecords {
 
   /** Aborts the younger holders of these locks. One with another home keeps them until that has agreed. */
   wound(lockSet: LockSet, rank: Rank): void {
-    for (const other of this.locks.conflictsOf(lockSet, rank.name)) {
-      if (!(other instanceof OpenTransaction) || byAge(other.rank, rank) < 0) continue
+    for (const other of this.held.conflictsOf(lockSet, rank.name)) {
+      if (byAge(other.rank, rank) < 0) continue
       if (other.isAtHome) this.abort(other.ticket, other.session)
       else if (!other.isWounded) {
         this.write({ _tag: "Wounded", name: other.name })
@@ -637,7 +647,7 @@ export class Transactions extends TransactionRecords {
       this.hasFreed = false
       for (const waiter of this.waiters.all) {
         if (!this.waiters.has(waiter) || this.exists(waiter.behind)) continue
-        waiter.behind = this.blockersOf(waiter).at(-1)
+        waiter.behind = this.blockerOf(waiter)
         if (waiter.behind !== undefined) continue
         this.dequeue(waiter)
         run(waiter)

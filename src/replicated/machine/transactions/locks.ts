@@ -5,6 +5,7 @@
  */
 import { Schema } from "effect"
 import { type AnyRange, compare, Cursor, Key, positionOf, type Side, sideOf } from "../../../model/table/Key.ts"
+import { firstThat } from "../../../model/table/tree.ts"
 import { maxTransactionLocks } from "../limits.ts"
 
 const bound = Schema.optionalKey(Key)
@@ -213,9 +214,13 @@ export interface Claim {
   readonly lockSet: LockSet
 }
 
+const countOlder = (claims: ReadonlyArray<Claim>, own: Rank): number =>
+  firstThat(claims, ({ rank }) => byAge(rank, own) >= 0)
+
 /** Finds the claims that conflict with a lock set, at a cost that follows its size and their number. */
 export class LockTable<C extends Claim> {
-  private readonly byMark = new Map<string, Set<C>>()
+  /** The oldest first. */
+  private readonly byMark = new Map<string, Array<C>>()
 
   get isEmpty(): boolean {
     return this.byMark.size === 0
@@ -230,23 +235,38 @@ export class LockTable<C extends Claim> {
   hasRow(service: string, place: string, key: Key): boolean {
     if (!this.concerns(service)) return false
     const table = JSON.stringify(place.split(".").slice(1))
-    return this.conflictsOf(new LockSet([{ _tag: "Write", service, table, key, indexed: [] }])).length > 0
+    return this.hasConflict(new LockSet([{ _tag: "Write", service, table, key, indexed: [] }]))
   }
 
   /** Enters a claim, or the part by which its lock set has grown. */
   add(claim: C, { marks }: LockSet = claim.lockSet): void {
     for (const mark of marks) {
       const claims = this.byMark.get(mark)
-      if (claims === undefined) this.byMark.set(mark, new Set([claim]))
-      else claims.add(claim)
+      if (claims === undefined) this.byMark.set(mark, [claim])
+      else if (!claims.includes(claim, countOlder(claims, claim.rank))) {
+        claims.splice(firstThat(claims, ({ rank }) => byAge(rank, claim.rank) > 0), 0, claim)
+      }
     }
   }
 
   delete(claim: C): void {
     for (const mark of claim.lockSet.marks) {
       const claims = this.byMark.get(mark)
-      if (claims?.delete(claim) === true && claims.size === 0) this.byMark.delete(mark)
+      if (claims === undefined) continue
+      const at = claims.indexOf(claim, countOlder(claims, claim.rank))
+      if (at >= 0) claims.splice(at, 1)
+      if (claims.length === 0) this.byMark.delete(mark)
     }
+  }
+
+  hasConflict(lockSet: LockSet): boolean {
+    return this.olderConflictOf({ lockSet, rank: { beganMs: Infinity, name: "" } }) !== undefined
+  }
+
+  /** One older claim of another owner that conflicts with this one. Thousands may wait for a row, and it looks at few of them. */
+  olderConflictOf({ lockSet, rank }: Claim): C | undefined {
+    return this.lastBefore(rank, lockSet.opposed, () => true) ??
+      this.lastBefore(rank, lockSet.suspect, (claim) => lockSet.overlaps(claim.lockSet))
   }
 
   /** The claims of other owners that conflict with a lock set, the oldest first. */
@@ -262,5 +282,17 @@ export class LockTable<C extends Claim> {
     gather(lockSet.opposed, () => true)
     gather(lockSet.suspect, (claim) => lockSet.overlaps(claim.lockSet))
     return [...conflicts].sort((a, b) => byAge(a.rank, b.rank))
+  }
+
+  private lastBefore(rank: Rank, marks: ReadonlySet<string>, isInConflict: (claim: C) => boolean): C | undefined {
+    for (const mark of marks) {
+      const claims = this.byMark.get(mark)
+      if (claims === undefined) continue
+      for (let at = countOlder(claims, rank) - 1; at >= 0; at--) {
+        const claim = claims[at]
+        if (claim !== undefined && claim.rank.name !== rank.name && isInConflict(claim)) return claim
+      }
+    }
+    return undefined
   }
 }
