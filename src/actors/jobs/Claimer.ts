@@ -235,7 +235,7 @@ export class Claimer {
       const sentMs = monotonicMs(clock)
       line.ends = []
       const answer = yield* feed.local._claim({ job, count, concurrency: left, wants, after: line.after, ended, node })
-      const leaseOf = ({ held }: Claimed) => new Lease(held, feed.owner, clock, sentMs)
+      const leaseOf = (job: Claimed) => new Lease(job, feed.owner, clock, sentMs)
       const excess = answer.jobs.length === 0
         ? 0
         : answer.demand.running - ended.length + (yield* this.runningIn(others)) - concurrency

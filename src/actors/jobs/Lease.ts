@@ -10,7 +10,7 @@ import type { CallError } from "../../replicated/client/errors.ts"
 import type { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import { saysNoProcedure } from "../../replicated/wire/wording.ts"
 import { renewalMs, trustedMs } from "./limits.ts"
-import type { Held, Outcome, Source } from "./procedures.ts"
+import type { Claimed, Held, Outcome, Source } from "./procedures.ts"
 import type { ReportWindow } from "./ReportWindow.ts"
 
 /** Most attempts have ended by then, and need no live query. */
@@ -18,6 +18,9 @@ const watchAfterMs = 100
 
 /** A result still counts after its lease, so a worker tries this much longer to report it. */
 const lateReportMs = 300_000
+
+/** The part of an extension that a worker counts on. The service's time may run faster than its clock. */
+const trustedShare = 0.9
 
 /** Reaches the jobs of a type of actor in whichever partition has them. */
 export interface Owner {
@@ -31,13 +34,15 @@ export type Recall = "withdrawn" | "expired"
 
 export class Lease {
   private readonly held: Held
+  private readonly trustedMs: number
   private readonly owner: Owner
   private readonly clock: Clock.Clock
   /** When the last call that granted it was sent, by the monotonic clock. */
   private grantedMs: number
 
-  constructor(held: Held, owner: Owner, clock: Clock.Clock, grantedMs: number) {
+  constructor({ extensionMs = 0, held }: Claimed, owner: Owner, clock: Clock.Clock, grantedMs: number) {
     this.held = held
+    this.trustedMs = trustedMs + trustedShare * extensionMs
     this.owner = owner
     this.clock = clock
     this.grantedMs = grantedMs
@@ -45,7 +50,7 @@ export class Lease {
 
   /** How much longer no other attempt can begin. */
   get leftMs(): number {
-    return this.grantedMs + trustedMs - monotonicMs(this.clock)
+    return this.grantedMs + this.trustedMs - monotonicMs(this.clock)
   }
 
   /** Keeps the lease until the attempt must stop. */

@@ -23,6 +23,8 @@ export const Lease = Schema.Struct({
   renewals: Schema.Natural,
   /** Whether this attempt is to blame if its process ends. */
   isAlone: Schema.Boolean,
+  /** How much longer than usual it lasts. */
+  extensionMs: Schema.optionalKey(Schema.Natural),
 })
 export type Lease = typeof Lease.Type
 

@@ -59,7 +59,15 @@ const roomFor = (outbox: Outbox, { concurrency, count, ended = [], job, node }: 
 function* beginAttempt(outbox: Outbox, job: Lifecycle.Begun, { node, wants }: Claim, call: Call) {
   const { id, payload, progress: { aloneMs, attempts, history = null, renewals } } = job
   const ticket = yield* freshId
-  const lease = { ticket, partition: partitionOf(call), node, renewals: 0, isAlone: wants === "suspect alone" }
+  const extension = Lifecycle.extensionFor(job, call.longestRunMs)
+  const lease = {
+    ticket,
+    partition: partitionOf(call),
+    node,
+    renewals: 0,
+    isAlone: wants === "suspect alone",
+    ...extension,
+  }
   const running = Lifecycle.leased(Lifecycle.changed(job, { attempts: attempts + 1 }), lease, yield* nowOf(call))
   const held = { entry: Outbox.keyOf(job), id, ticket }
   const claimed: Claimed = {
@@ -68,6 +76,7 @@ function* beginAttempt(outbox: Outbox, job: Lifecycle.Begun, { node, wants }: Cl
     payload,
     history,
     hasNext: Outbox.hasNext(Table.unlocked(outbox), job),
+    ...extension,
     ...aloneMs !== undefined && renewals !== undefined && { suspect: { aloneMs, ageMs: ageAbove(renewals) } },
   }
   return { outbox: Table.set(outbox, running), claimed }

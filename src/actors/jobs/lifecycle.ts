@@ -106,11 +106,18 @@ export function* advance(type: Type, outbox: Outbox, job: Begun, partition: numb
 // ---------------------------------------------------------------------------------------------------------------------
 // Attempts.
 
+/** No worker can renew its lease while a handler runs. */
+export const extensionFor = ({ progress: { losses } }: Begun, longestRunMs = 0): Pick<Lease, "extensionMs"> => {
+  const { afterLoss, first, from } = limits.extensionMs
+  if (longestRunMs <= from) return {}
+  return { extensionMs: Math.ceil(Math.min(2 * longestRunMs, losses === 0 ? first : afterLoss)) }
+}
+
 /** A job under a lease that starts now. */
 export const leased = (job: Begun, lease: Lease, now: Now): Begun => {
   const { stage } = job.progress
   const next: Stage = stage._tag === "Stopping" ? { ...stage, lease } : { _tag: "Running", lease }
-  return { ...moved(job, next, now), dueMs: now.nowMs + limits.leaseMs }
+  return { ...moved(job, next, now), dueMs: now.nowMs + limits.leaseMs + (lease.extensionMs ?? 0) }
 }
 
 const within = (lease: Lease, partition: number): Lease =>

@@ -59,6 +59,8 @@ export const Claimed = Schema.Struct({
   history: Schema.NullOr(History),
   /** Whether another job waits in its lane. */
   hasNext: Schema.Boolean,
+  /** How much longer than usual its lease lasts. */
+  extensionMs: Schema.optionalKey(Schema.Natural),
   /** Only a suspect has it: how long it needs its process to itself, and an age above that of its last loss. */
   suspect: Schema.optionalKey(Schema.Struct({ aloneMs: Schema.Natural, ageMs: Schema.Natural })),
 })

@@ -118,6 +118,8 @@ export class EntryContext {
   isFull: boolean | undefined
   /** See `Call.restoreIndex`. */
   restoration: Restoration | undefined
+  /** See `Call.longestRunMs`. */
+  longestRunMs: number | undefined
   /** See `Call.partition`. */
   partition: OwnPartition | undefined
   /** Whether the log holds the batch itself, so that every replica runs it, in this version and in all later ones. */

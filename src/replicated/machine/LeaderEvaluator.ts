@@ -106,6 +106,11 @@ export class LeaderEvaluator extends Evaluator {
     return { writeSet: { head, ordinal, ...nothing }, answers: [], late: [], states: [] }
   }
 
+  /** See `Call.longestRunMs`. */
+  setLongestRun(ms: number): void {
+    this.context.longestRunMs = ms
+  }
+
   /** About how much the changes of the latest run add to the write set. It takes as long as their part of that. */
   weighChanges(): number {
     const patchOf = ([now, before]: readonly [Data, Data]) =>

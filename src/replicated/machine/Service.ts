@@ -68,6 +68,8 @@ export interface Call {
   readonly isLocked?: ((table: string, key: Key) => boolean) | undefined
   /** Finds the Schemas that a handler needs to store its caller for a later call. */
   readonly providedSchemas?: (() => ProvidedByKey) | undefined
+  /** The longest that a handler has lately held up the cluster, which a lease should outlast. Only a leader knows it. */
+  readonly longestRunMs?: number | undefined
   /** Present if the cluster is one of several partitions. */
   readonly partition?: OwnPartition | undefined
 }

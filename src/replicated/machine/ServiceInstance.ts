@@ -218,6 +218,7 @@ export class ServiceInstance {
       refuse: context.isReplayed ? undefined : this.refuse,
       isLocked: this.isLocked,
       providedSchemas: this.providedSchemas,
+      longestRunMs: context.longestRunMs,
       partition: context.partition,
     }
     const call = isolation === undefined ? plain : isolation.callOf(this, plain)

@@ -1,7 +1,9 @@
 /** Attempts whose process ends, stops or is cut off. */
 import { expect } from "@effect/vitest"
-import { Clock, Effect, Schedule } from "effect"
-import { TestCluster } from "@synod/synod/testing"
+import { Clock, Effect, Schedule, Schema } from "effect"
+import { Rpc, RpcGroup } from "effect/rpc"
+import { Actor, TimeLimit } from "@synod/synod"
+import { busyFor, TestCluster } from "@synod/synod/testing"
 import * as Queues from "../../../src/services/stores/queue/all.ts"
 import { entries, hall, inbox, inCluster, room, textsOf } from "../fixture.ts"
 import { probe, Process, reporting, startProcess, supervise, untaken } from "./fixture.ts"
@@ -173,3 +175,20 @@ inCluster("a step of a Schedule that cannot be interrupted ends its job, and fre
   yield* Effect.sleep("75 seconds")
   expect(yield* textsOf("ann")).toEqual([expect.stringContaining("took too long to decide"), "next: done"])
 }, { services: reporting(undecided.job) })
+
+const Books = Actor.make("Books", {
+  key: Schema.String,
+  rpcs: RpcGroup.make(Rpc.make("Begin"), Rpc.make("Close").annotate(TimeLimit, "30 seconds")),
+})
+const books = Actor.implement(Books, {
+  handlers: {
+    Begin: (_, { key }) => Effect.replicateEffect(Books.send(key, { after: 1000 }).Close(), 4, { discard: true }),
+    Close: () => Effect.sync(() => busyFor("28 seconds")),
+  },
+})
+const bystander = probe(() => Effect.sleep("150 seconds"))
+inCluster("after the first long run of another actor, an attempt keeps its lease through the others", function* () {
+  yield* Effect.andThen(bystander.enqueue(["a"]), (yield* Books.client)("year").Begin())
+  yield* Effect.sleep("220 seconds")
+  expect(bystander.events).toEqual(["begin a 1", "stop a 1", "begin a 2", "end a 2"])
+}, { services: [...reporting(bystander.job), books], timeLimits: true })

@@ -413,7 +413,7 @@ export class TransactionRecords {
   /** The open transactions whose home must be asked to abort them. */
   readonly wounded: Set<OpenTransaction> = new Set()
   readonly locks: LockTable<OpenTransaction | Waiter> = new LockTable()
-  /** The same, without the waiters. */
+  /** The locks of the open transactions alone. */
   readonly held: LockTable<OpenTransaction> = new LockTable()
   readonly waiters: Waiters = new Waiters()
   readonly decisions: Decisions
@@ -446,7 +446,7 @@ export class TransactionRecords {
     )
   }
 
-  /** One of those, at a cost that hardly grows with the queue. */
+  /** One claim that stands in the way, at a cost that hardly grows with the queue. */
   blockerOf(claim: Claim): OpenTransaction | Waiter | undefined {
     return this.locks.olderConflictOf(claim) ?? this.held.conflictsOf(claim.lockSet, claim.rank.name).at(-1)
   }

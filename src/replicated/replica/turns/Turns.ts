@@ -56,6 +56,9 @@ const maxGivingWayMs = 50
 /** If a turn has not been used after this long, the next one begins. Its holder may be waiting for the log. */
 const turnMs = 250
 
+/** A long run is remembered for a little more than a day, since it may come each night. */
+const rememberedMs = 25 * 3_600_000
+
 /** A timer cannot wait for less. */
 const epsilonMs = 0.01
 
@@ -124,6 +127,8 @@ export class Turns {
   })
   /** The latest slow run, and how long all have taken together. */
   private slow = { endMs: -Infinity, ms: 0, totalMs: 0 }
+  /** The longest run lately. One of half its length keeps it from being forgotten. */
+  private longest = { ms: 0, untilMs: -Infinity }
   /** The time that the log needs for a small batch. It falls at once, and rises slowly. */
   private usualLogMs = Infinity
   /** When the latest short try was stopped. */
@@ -198,12 +203,20 @@ export class Turns {
       this.shortTries.hasFailed(runnable)
   }
 
+  get longestRunMs(): number {
+    const { ms, untilMs } = this.longest
+    return ms > 0 && this.nowMs() < untilMs ? ms : 0
+  }
+
   /** Notes a run that has just ended by itself, or was stopped. Call it outside any time limit. */
   ran(runnable: Named, ms: number, hasEnded = true): void {
     this.costs.note(runnable, ms, hasEnded)
     this.shortTries.ran(runnable)
     if (ms < slowMs) return
     if (hasEnded) this.lanes.forget(runnable)
+    if (2 * ms >= this.longestRunMs) {
+      this.longest = { ms: Math.max(ms, this.longestRunMs), untilMs: this.nowMs() + rememberedMs }
+    }
     this.slow = { endMs: this.nowMs(), ms, totalMs: this.slow.totalMs + ms }
   }
 

@@ -186,9 +186,10 @@ export class Leader {
 
   /** Runs the handlers. The requests that get no answer go back into the queue, unless the batch is refused. */
   private evaluate({ agendas, evaluator }: Working, slice: Slice, hasUpkeep: boolean): Evaluation | undefined {
-    const { backlogs, budget, fork, machine, queue } = this.with
+    const { backlogs, budget, fork, machine, queue, turns } = this.with
     const { requests } = slice.draft
     evaluator.setFull(budget.full !== undefined)
+    evaluator.setLongestRun(turns.longestRunMs)
     const result = this.limits.evaluate(evaluator, slice)
     machine.tables?.prefetcher.learn()
     if ("refusal" in result) {
