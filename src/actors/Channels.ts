@@ -56,7 +56,7 @@ const decodeEntry = Schema.decodeSync(Schema.fromJsonString(Outbox.Entry))
 
 /**
  * Beyond the common room, each channel has a window, so a partition that is down holds up no other. The windows of all buckets add
- * up to another common room. A table can count the letters in one, but not weigh them, so they are taken to be like this message.
+ * up to another common room. A table cannot weigh a range, so we assume that each waiting letter is as large as this message.
  */
 export const hasRoom = ({ letters }: Channels, { source, target }: Channel, entry: Outbox.Entry): boolean => {
   const share = Table.weight(Table.unlocked(letters)) / knobs.outboxWeight

@@ -33,7 +33,7 @@ export function* backOff(
   return Table.set(outbox, postponed(faulty, waitMs, now))
 }
 
-/** Postpones a message whose channel is full. That drains within a round trip as a rule, so the first pauses are short, and no fault. */
+/** Postpones a message whose channel is full. A channel usually drains fast, so the first pauses do not count as faults. */
 export function* awaitRoom(
   outbox: Outbox.Outbox,
   entry: Outbox.Entry,

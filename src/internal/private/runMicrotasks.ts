@@ -1,5 +1,5 @@
 /**
- * Runs the waiting microtasks now, by parts of Deno and Node that they do not promise.
+ * Runs the waiting microtasks now, using private functions of Deno and Node.
  *
  * @module
  */
@@ -15,7 +15,7 @@ interface Host {
 const global: object = globalThis
 const host: Host = global
 
-/** Node's also runs the callbacks of `nextTick`. Within a microtask, neither runs any other. A web page has none. */
+/** On Node it also runs `nextTick` callbacks. It runs no microtasks when called from one, and browsers lack it. */
 export const runMicrotasks: (() => void) | undefined = host.Deno === undefined
   ? host.process?._tickCallback
   : host.Deno[host.Deno.internal]?.core?.runMicrotasks

@@ -19,7 +19,7 @@ let state: "outside" | "isolated" | "limited" | "draining" = "outside"
 /** When the time of those handlers is up. */
 let endMs = 0
 
-/** The time for the promises of a handler that had none left for them. */
+/** How long a handler's promises may run after it has used up its own time. */
 const leftoverMs = 250
 
 const drain = (): void => {
