@@ -152,6 +152,7 @@ export const implement = (actor: Usable, definition: Definition): ReplicatedServ
     state: type.schema,
     initial: type.empty,
     reentrant: true,
+    onlyFlags: true,
     contracts: [contract, ...others],
     uses: jobs.flatMap(({ worker }) => worker.uses),
     singletons: Object.fromEntries(jobs.map(({ name, worker }) => [queueOf(name), worker.run])),

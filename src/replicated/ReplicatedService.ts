@@ -78,6 +78,7 @@ export interface ReplicatedService<
     | "open"
     | "contracts"
     | "reentrant"
+    | "onlyFlags"
   >,
   Background,
   TypedClient.Clients<Rpcs, Change> {
@@ -134,6 +135,7 @@ const forms = {
   uses: "array",
   contracts: "array",
   reentrant: "boolean",
+  onlyFlags: "boolean",
   singletons: "object",
   handlers: "any",
   onDue: "any",

@@ -3,7 +3,7 @@ import { expect } from "@effect/vitest"
 import { Duration, Effect, Fiber } from "effect"
 import { Transaction } from "@synod/synod"
 import { busyFor, TestCluster } from "@synod/synod/testing"
-import { hall, Inbox, inbox, inCluster, room, run, textsOf } from "./fixture.ts"
+import { hall, Inbox, inbox, inCluster, type Room, room, run, textsOf } from "./fixture.ts"
 
 const lock = Effect.fnUntraced(function* (key: string, ms: number) {
   const put = (yield* Inbox.client)(key).Put({ text: "locked" })
@@ -92,3 +92,20 @@ inCluster("overlapping readers do not starve a message, although another actor's
   yield* Effect.all([lock("bad", 8000), send("a", "bad"), keepBusy(textsOf("ann")), send("b", "ann")])
   expect(yield* Effect.delay(textsOf("ann"), 500)).toEqual(["b"])
 })
+
+for (const commits of [true, false]) {
+  const ending = commits ? "commits" : "fails"
+  inCluster(`a transaction that rewrites a large deleted actor, and ${ending}, holds up no other actor`, function* () {
+    const other = { ...hall, name: "other" }
+    const fill = (self: Room) => Effect.forEach(Array(200).keys(), (at) => self.lines.set({ id: `${at}`, by: "old" }))
+    const rewrite = (self: Room) => Effect.andThen(self.delete, self.lines.set({ id: "new", by: "new" }))
+    yield* Effect.forEach([hall, other], (key) => run((self) => Effect.asVoid(fill(self)), key))
+    const body = Effect.all([run(rewrite), Effect.sleep(3000), commits ? Effect.void : Effect.fail("no")])
+    const transaction = yield* Effect.forkChild(Transaction.run(body))
+    const [took] = yield* Effect.delay(Effect.timed(run(rewrite, other)), 500)
+    expect(Duration.toMillis(took)).toBeLessThan(100)
+    yield* Effect.andThen(Fiber.await(transaction), Effect.sleep(1000))
+    const count = (self: Room) => Effect.map(self.lines.range({}), (rows) => Array.from(rows).length)
+    expect(yield* Effect.forEach([hall, other], (key) => run(count, key))).toEqual([commits ? 1 : 200, 1])
+  })
+}

@@ -89,6 +89,7 @@ export interface Compiled {
   /** The services that its handlers may call, by name, with the procedures that it knows of them. */
   readonly uses: ReadonlyMap<string, ReadonlyArray<string>>
   readonly isReentrant: boolean
+  readonly hasOnlyFlags: boolean
   readonly placement: Placement | undefined
   readonly provided: Provided
   /** The errors of the middleware that guards its watches. */
@@ -261,6 +262,7 @@ const compiled = (service: Any): Compiled => {
     procedures,
     uses: usesOf(service, refuse),
     isReentrant: service.reentrant === true,
+    hasOnlyFlags: service.onlyFlags === true,
     placement: placementOf(service),
     provided: new Provided(service.provided ?? {}, (schema, what) => codecOf(schema, what, refuse, unshared), refuse),
     watchError: SchemaCodec.make(errorOf(watchOf(service))),

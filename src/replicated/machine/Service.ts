@@ -330,6 +330,11 @@ export interface Definition<Rpcs extends Rpc.Any, State, Change, Used extends st
    * may use each other in a cycle. Default: false.
    */
   readonly reentrant?: boolean
+  /**
+   * Whether the state has only flags outside its tables: fields that handlers set to one value, and never set back. Setting a flag
+   * then takes no lock, so a transaction may see it change. Default: false, and such a change locks the whole service.
+   */
+  readonly onlyFlags?: boolean
   readonly handlers: Handlers<Rpcs, State, Change, Used>
   /**
    * Handles the rows of tables when they are due, the earliest first, and before the next calls. After 256 rows or a
@@ -382,6 +387,7 @@ export interface Any extends AnyContract {
   readonly uses?: ReadonlyArray<Any>
   readonly contracts?: ReadonlyArray<AnyContract>
   readonly reentrant?: boolean
+  readonly onlyFlags?: boolean
   // Typed loosely, because replicas pass these functions only states, payloads and changes of their own service.
   readonly handlers: object
   readonly topics: object | undefined

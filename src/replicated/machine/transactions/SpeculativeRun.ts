@@ -144,7 +144,9 @@ export class SpeculativeRun implements Isolation<ServiceInstance> {
         locks.push({ _tag: "Write", service, table: place.name, key, indexed: indexedOf(table, now, last) })
       })
     }
-    if (isReplaced || writes.rest !== undefined) locks.push({ _tag: "Exclusive", service })
+    // Patches that set flags commute. A log of commands has whole rests instead, and one would undo another.
+    const commutes = writes.rest === undefined || (instance.service.hasOnlyFlags && writes.rest.patch !== undefined)
+    if (isReplaced || !commutes) locks.push({ _tag: "Exclusive", service })
     return { writes, locks }
   }
 }
