@@ -13,7 +13,7 @@ import type { Entry } from "../../replicated/machine/Batch.ts"
 import * as Chain from "../../replicated/machine/Chain.ts"
 import { toBatch } from "../../replicated/machine/commands/packing.ts"
 import * as Image from "../../replicated/machine/snapshot/Image.ts"
-import type { TransactionsImage, TransactionWrite } from "../../replicated/machine/transactions/Transactions.ts"
+import type { TransactionsImage, TransactionWrite } from "../../replicated/machine/transactions/TransactionRecords.ts"
 import { listedNameOf } from "../../replicated/replica/transactions/TransactionRequests.ts"
 import * as Wire from "../../replicated/wire/transactions.ts"
 

@@ -29,7 +29,7 @@ import type { OnCopy, State } from "./State.ts"
 import { readerOf, StoredState, unused } from "./StoredState.ts"
 import type { TelemetrySink } from "./telemetry.ts"
 import { timeOf, type Timestamp } from "./Timestamp.ts"
-import { TransactionRecords } from "./transactions/Transactions.ts"
+import { TransactionRecords } from "./transactions/TransactionRecords.ts"
 import { refuseLaterRules } from "./UnsupportedEntry.ts"
 import type { ServiceWrite, WriteSet } from "./WriteSet.ts"
 

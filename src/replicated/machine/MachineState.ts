@@ -21,7 +21,7 @@ import { type Machine, ServiceInstance, type ServiceResult, type Surroundings } 
 import { Sessions } from "./Sessions.ts"
 import type { State } from "./State.ts"
 import type { Timestamp } from "./Timestamp.ts"
-import type { TransactionRecords } from "./transactions/Transactions.ts"
+import type { TransactionRecords } from "./transactions/TransactionRecords.ts"
 import type { ClientWrite } from "./WriteSet.ts"
 
 /** A procedure, and the running service that it belongs to. */

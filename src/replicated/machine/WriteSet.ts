@@ -12,7 +12,7 @@ import { Key } from "./IdempotencyCache.ts"
 import { Limits } from "./limits.ts"
 import { Move } from "./stored/moves.ts"
 import { Patch } from "./stored/Patch.ts"
-import { TransactionWrite } from "./transactions/Transactions.ts"
+import { TransactionWrite } from "./transactions/TransactionRecords.ts"
 
 const session = Schema.String
 

@@ -132,6 +132,9 @@ export const maxLockWaitMs = 3000
 /** Times of expiry are rounded up to a multiple of this, in milliseconds. */
 export const expiryGridMs = 250
 
+/** Rounds a time up, so that many things expire together. */
+export const onGrid = (ms: number): number => Math.ceil(ms / expiryGridMs) * expiryGridMs
+
 // ---------------------------------------------------------------------------------------------------------------------
 // Limits that each node applies for itself. No stored entry depends on them.
 

@@ -3,7 +3,7 @@ import { expect, it } from "vitest"
 import { cutIn, linesOf } from "../../../src/cli/backup/transactions.ts"
 import { Slot } from "../../../src/model/Slot.ts"
 import { toCommands } from "../../../src/replicated/machine/Chain.ts"
-import type { TransactionWrite } from "../../../src/replicated/machine/transactions/Transactions.ts"
+import type { TransactionWrite } from "../../../src/replicated/machine/transactions/TransactionRecords.ts"
 
 const attempt = { id: "t", number: 1, deadlineMs: 5000 }
 const [lima, tokyo] = [{ name: "lima", id: "l" }, { name: "tokyo", id: "t" }]

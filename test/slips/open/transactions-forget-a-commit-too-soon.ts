@@ -7,7 +7,7 @@ export const slip: Slip = {
   mistake: "A home forgets a commit when one cluster is left to finish it, as if the list included the home itself.",
   hint: { service: "bank" },
   edits: [{
-    file: "src/replicated/machine/transactions/Transactions.ts",
+    file: "src/replicated/machine/transactions/Decisions.ts",
     from: "clusters.length === 0",
     to: "clusters.length <= 1",
   }],

@@ -13,7 +13,7 @@ import { type TableCodec, without } from "../codec/TableCodec.ts"
 import type { ServiceInstance } from "../ServiceInstance.ts"
 import { withPart } from "../stored/Stored.ts"
 import { StoredState } from "../StoredState.ts"
-import type { TransactionRecords } from "../transactions/Transactions.ts"
+import type { TransactionRecords } from "../transactions/TransactionRecords.ts"
 import { bytesOfRow, Meter, type Resources } from "./room.ts"
 
 /** How far the backfill of a table has come. */

@@ -20,7 +20,7 @@ import * as LogDigest from "../LogDigest.ts"
 import { StoreImage } from "../rows/StoredTables.ts"
 import { RecordImage } from "../ServiceRecord.ts"
 import { SessionImage } from "../Sessions.ts"
-import { TransactionsImage } from "../transactions/Transactions.ts"
+import { TransactionsImage } from "../transactions/TransactionRecords.ts"
 import { cut, LazyJson, listed, piecesOf, read } from "./json.ts"
 import { finish, type Work } from "./Work.ts"
 

@@ -9,22 +9,16 @@ import type { Ticket } from "../../wire/transactions.ts"
 import { type Answer, type Call, done } from "../Batch.ts"
 import * as ClusterVersion from "../ClusterVersion.ts"
 import type { DueRow } from "../DueRows.ts"
-import { maxLockWaitMs } from "../limits.ts"
+import { maxLockWaitMs, onGrid } from "../limits.ts"
 import type { ServiceInstance } from "../ServiceInstance.ts"
 import type { KeptAnswer } from "../Sessions.ts"
 import type { Timestamp } from "../Timestamp.ts"
 import { bounded, type Claim, type Lock, LockSet, type Rank } from "./locks.ts"
 import { SpeculativeRun } from "./SpeculativeRun.ts"
-import {
-  type Effects,
-  type Job,
-  nameOfJob,
-  onGrid,
-  type TransactionRecords,
-  Transactions,
-  Waiter,
-} from "./Transactions.ts"
+import type { TransactionRecords } from "./TransactionRecords.ts"
+import { type Effects, Transactions } from "./Transactions.ts"
 import type { UncommittedWrites } from "./UncommittedWrites.ts"
+import { type Job, nameOfJob, Waiter } from "./Waiters.ts"
 import { findRow, maxWaitingRows, nameOfRow } from "./waitingRows.ts"
 
 /** The state machine, as the scheduler sees it. */

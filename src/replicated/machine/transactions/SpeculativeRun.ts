@@ -14,7 +14,7 @@ import type { ServiceInstance } from "../ServiceInstance.ts"
 import { diff } from "../stored/Patch.ts"
 import { type Place, tableAt } from "./Layout.ts"
 import { type Lock, LockSet, rangeOf, type WriteLock } from "./locks.ts"
-import type { Grant } from "./Transactions.ts"
+import type { Grant } from "./OpenTransaction.ts"
 import { UncommittedWrites } from "./UncommittedWrites.ts"
 
 /** Ends the notes of a table's reads, and adds their locks. */

@@ -6,7 +6,7 @@
 import { AwaitLocks, type Call } from "../../machine/Batch.ts"
 import type { Lock } from "../../machine/transactions/locks.ts"
 import { isWaiting, type Late } from "../../machine/transactions/Scheduler.ts"
-import { nameOfJob } from "../../machine/transactions/Transactions.ts"
+import { nameOfJob } from "../../machine/transactions/Waiters.ts"
 import { type Outcome, type RequestQueue, type Resolve, unknown } from "../RequestQueue.ts"
 import type { Queries, Query, Reading } from "../Queries.ts"
 

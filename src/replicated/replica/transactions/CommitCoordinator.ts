@@ -8,15 +8,11 @@
 import { Effect } from "effect"
 import { knobs } from "../../../internal/knobs.ts"
 import type { Timers } from "../../../internal/time/Timers.ts"
-import { maxAbortedTransactions } from "../../machine/limits.ts"
+import { maxAbortedTransactions, onGrid } from "../../machine/limits.ts"
 import type { StateMachine } from "../../machine/StateMachine.ts"
 import { Room } from "../../machine/transactions/Room.ts"
-import {
-  onGrid,
-  type OpenTransaction,
-  ownersOf,
-  type TransactionRecords,
-} from "../../machine/transactions/Transactions.ts"
+import { type OpenTransaction, ownersOf } from "../../machine/transactions/OpenTransaction.ts"
+import type { TransactionRecords } from "../../machine/transactions/TransactionRecords.ts"
 import { maxDeadlineMs } from "../../wire/limits.ts"
 import { type Cluster, nameOf, type Order, type Receipt, type Ticket } from "../../wire/transactions.ts"
 import type { ServiceClock } from "../clocks.ts"

@@ -8,12 +8,10 @@ import * as JsonLength from "../../../model/JsonLength.ts"
 import type { SchemaCodec } from "../../../runtime/SchemaCodec.ts"
 import * as ClusterVersion from "../../machine/ClusterVersion.ts"
 import { digestOf } from "../../machine/IdempotencyCache.ts"
-import {
-  OpenTransaction,
-  tooManyAborts,
-  type TransactionRecords,
-  type Waiter,
-} from "../../machine/transactions/Transactions.ts"
+import { OpenTransaction } from "../../machine/transactions/OpenTransaction.ts"
+import type { TransactionRecords } from "../../machine/transactions/TransactionRecords.ts"
+import { tooManyAborts } from "../../machine/transactions/Transactions.ts"
+import type { Waiter } from "../../machine/transactions/Waiters.ts"
 import type * as messages from "../../wire/messages.ts"
 import * as Wire from "../../wire/transactions.ts"
 import type { ServiceClock } from "../clocks.ts"

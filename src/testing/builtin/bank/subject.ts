@@ -14,7 +14,7 @@ import type { StateMachineImage } from "../../../replicated/machine/snapshot/Ima
 import type { Work } from "../../../replicated/machine/snapshot/Work.ts"
 import { StateMachine } from "../../../replicated/machine/StateMachine.ts"
 import { isWaiting } from "../../../replicated/machine/transactions/Scheduler.ts"
-import type { OpenTransaction } from "../../../replicated/machine/transactions/Transactions.ts"
+import type { OpenTransaction } from "../../../replicated/machine/transactions/OpenTransaction.ts"
 import * as Wire from "../../../replicated/wire/transactions.ts"
 import { builtIn } from "../../../serve/protocols.ts"
 import { together } from "../../campaign/chance.ts"
