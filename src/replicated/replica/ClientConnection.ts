@@ -63,7 +63,7 @@ export interface ClientParts
     Omit<MiddlewareParts, "feed">,
     FeedParts,
     OperatorParts,
-    Pick<Core, "seed" | "meter" | "timers" | "hostClock"> {
+    Pick<Core, "seed" | "meter" | "timers" | "hostClock" | "hooks" | "onDefect"> {
   /** By service. */
   readonly guards: ReadonlyMap<string, Guards>
   readonly commonServices: CommonServices
@@ -420,7 +420,7 @@ const refusalWhenFull = (
   if (repeat._tag !== "Call" || repeat.keys?.some((key) => idempotencyCache.knows(key, nowMs))) return undefined
   const { procedure, service } = accepted.located
   if (parts.machine.ownership?.obstacleTo(service.service, procedure, call)?.moved !== undefined) return undefined
-  const refusal = refusalOfGrowth(accepted, full)
+  const refusal = refusalOfGrowth(accepted, full, parts)
   return refusal && responseTo(call, refusal)
 }
 

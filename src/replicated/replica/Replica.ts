@@ -78,7 +78,7 @@ export const makeReplica: (
       fitsData: () => parts.compatibility.fitsData && parts.partition?.fitsProgram !== false,
       isUnconfirmed: () => parts.obstacle !== undefined || parts.partition?.ownership.isChecking === true,
       identity: host?.identity,
-      gauges: Gauges.make(core.machine, () => clock.read(), core.onDefect),
+      gauges: Gauges.make(core, () => clock.read()),
       applied: Effect.sync(() => applier.end),
       dataVersion: (service, after) => core.dataVersions.await(service, after),
       failure: Deferred.await(failure),

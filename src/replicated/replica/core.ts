@@ -38,6 +38,7 @@ import * as Defects from "./Defects.ts"
 import { MemoryBudget } from "./MemoryBudget.ts"
 import type { Options } from "./options.ts"
 import { TrafficMeter } from "./TrafficMeter.ts"
+import { Hooks } from "./turns/Hooks.ts"
 import { sliceMs, Turns } from "./turns/Turns.ts"
 import { Watches } from "./Watches.ts"
 
@@ -61,6 +62,7 @@ export interface Core {
   readonly budget: MemoryBudget
   readonly meter: TrafficMeter
   readonly turns: Turns
+  readonly hooks: Hooks
   readonly backlogs: Defects.Backlogs
   readonly onDefect: Defects.Report
   readonly compactAfterLength: number
@@ -165,6 +167,7 @@ export const makeCore: (
       dataVersions: new DataVersions(machine),
       budget,
       turns: new Turns({ after: timers.after, nowMs: timers.clock ?? nowMs }),
+      hooks: new Hooks(timers.within, nowMs),
       backlogs,
       onDefect,
       compactAfterLength,

@@ -6,8 +6,10 @@
 import { Effect, Iterable, Metric, Schema } from "effect"
 import type { Gauge, Now } from "../machine/Service.ts"
 import type { StateMachine } from "../machine/StateMachine.ts"
-import type { Report } from "./Defects.ts"
+import type { Core } from "./core.ts"
 import { maxSeries } from "./limits.ts"
+
+type Dependencies = Pick<Core, "hooks" | "machine" | "onDefect">
 
 /** Untyped code can return anything, and a label that is no text would break all metrics of the node. */
 const checkSeries = Schema.decodeUnknownSync(
@@ -31,11 +33,11 @@ const observeTransactions = ({ transactions }: StateMachine, { nowMs }: Now): Ef
   )
 }
 
-/** Makes an effect that sets the gauges of transactions, and of all services. It leaves out a gauge that throws. */
-export const make = (machine: StateMachine, readClock: () => Now, onDefect: Report): Effect.Effect<void> => {
+/** Makes an effect that sets the gauges of transactions, and of all services. It leaves out a gauge that throws or is stopped. */
+export const make = ({ hooks, machine, onDefect }: Dependencies, readClock: () => Now): Effect.Effect<void> => {
   const warned = new Set<string>()
   const observe = Effect.fnUntraced(function* (name: string, gauge: Gauge<unknown>, state: unknown, now: Now) {
-    const series = seriesOf(gauge, state, now)
+    const series = hooks.run(gauge, () => seriesOf(gauge, state, now))
     // Services may share a gauge, as all types of actor do, if their labels differ.
     const own = new Set(series.map(([attributes]) => JSON.stringify(attributes)))
     const clashes = ({ attributes = {}, description, id }: Metric.Metric.Metadata<unknown, unknown>) =>

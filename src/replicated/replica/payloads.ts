@@ -16,6 +16,7 @@ import * as messages from "../wire/messages.ts"
 import { isOfPartitions } from "../wire/partitions.ts"
 import { isOfOperator, noOperator } from "../wire/rows.ts"
 import { lackOf } from "../wire/wording.ts"
+import type { Core } from "./core.ts"
 import type { Enlisted } from "./transactions/TransactionRequests.ts"
 
 /** A payload that matches its Schema, and its JSON. */
@@ -124,14 +125,32 @@ export const problemWithIndexes = (
 export const Growth = Schema.Struct({ why: Schema.String, error: Schema.optionalKey(CheckedJson) })
 export type Growth = typeof Growth.Type
 
-/** Refuses a call for which a full node has no room; `undefined` if it needs none. */
-export const refusalOfGrowth = ({ located: { procedure }, payload }: Accepted, full: Fullness): Growth | undefined => {
-  if (procedure.isReadOnly) return undefined
-  const error = procedure.whenFull === undefined ? unavailable : procedure.whenFull(payload, full)
-  if (error === unavailable) {
-    return { why: `node "${full.node}" has no ${lackOf(full).what} for more: ${lackOf(full).cure}` }
+const lackOfRoom = (full: Fullness): string =>
+  `node "${full.node}" has no ${lackOf(full).what} for more: ${lackOf(full).cure}`
+
+/**
+ * Refuses a call for which a full node has no room; `undefined` if it needs none. The replicas of PBFT must agree on this, so they
+ * pass no `node`, and have no time limit.
+ */
+export const refusalOfGrowth = (
+  { located: { procedure }, payload }: Accepted,
+  full: Fullness,
+  node?: Pick<Core, "hooks" | "onDefect">,
+): Growth | undefined => {
+  const { fullName, isReadOnly, timeLimitMs, whenFull } = procedure
+  if (isReadOnly) return undefined
+  if (whenFull === undefined) return { why: lackOfRoom(full) }
+  const decide = (): Growth | undefined => {
+    const error = whenFull(payload, full)
+    if (error === unavailable) return { why: lackOfRoom(full) }
+    return error === undefined ? undefined : { why: messageOf(error), error: procedure.error.encode(error) }
   }
-  return error === undefined ? undefined : { why: messageOf(error), error: procedure.error.encode(error) }
+  try {
+    return node === undefined || timeLimitMs === Infinity ? decide() : node.hooks.run(procedure, decide)
+  } catch (defect) {
+    node?.onDefect(`${fullName}, whenFull`, defect)
+    return { why: `its whenFull has failed, and ${lackOfRoom(full)}` }
+  }
 }
 
 /** The response to such a call. The client can be sure that nothing was done only if this is its first attempt. */

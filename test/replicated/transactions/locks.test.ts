@@ -2,6 +2,7 @@ import { describe, expect, it } from "@effect/vitest"
 import { Effect, Metric, type Schema } from "effect"
 import { KeyValue } from "../../../src/mod.ts"
 import * as Gauges from "../../../src/replicated/replica/gauges.ts"
+import { Hooks } from "../../../src/replicated/replica/turns/Hooks.ts"
 import { uncommitted } from "../../../src/services/keyvalue/model.ts"
 import { elsewhere, TransactionBench } from "./TransactionBench.ts"
 import { Bank, Till } from "./services.ts"
@@ -274,7 +275,8 @@ describe("a home", () => {
       bench.commit(bench.begin(), [elsewhere])
       bench.pass(2000)
       bench.call(bench.begin(), ...add("ada", 1))
-      yield* Gauges.make(bench.bench.machine, () => ({ nowMs: 3000, dateMs: 3000 }), () => {})
+      const node = { machine: bench.bench.machine, hooks: new Hooks(undefined, () => 0), onDefect: () => {} }
+      yield* Gauges.make(node, () => ({ nowMs: 3000, dateMs: 3000 }))
       expect(yield* Metric.snapshot).toMatchObject([
         { id: "synod_transactions", state: { value: 2 } },
         { id: "synod_oldest_transaction_seconds", state: { value: 3 } },

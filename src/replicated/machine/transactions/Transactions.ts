@@ -8,7 +8,15 @@
  * @module
  */
 import { maxDeadlineMs } from "../../wire/limits.ts"
-import { type Ask, type Attempt, causeOfAbort, type Fate, nameOf, type Order, type Ticket } from "../../wire/transactions.ts"
+import {
+  type Ask,
+  type Attempt,
+  causeOfAbort,
+  type Fate,
+  nameOf,
+  type Order,
+  type Ticket,
+} from "../../wire/transactions.ts"
 import { byAge, type Claim, type LockSet, type Rank } from "./locks.ts"
 import { type Grant, OpenTransaction, ownersOf } from "./OpenTransaction.ts"
 import { ownersOfSession } from "./Room.ts"

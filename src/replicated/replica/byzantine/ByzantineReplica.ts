@@ -83,7 +83,7 @@ export const make: (
 
     const signers = new Signers()
     const core = yield* makeCore(withSigners(yield* Machine, signers), services, options)
-    const { budget, fork, machine, onDefect } = core
+    const { budget, fork, machine } = core
     const parts = new Parts(core, options, limits, signers, (reason) => fork(byzantine.suspect(reason)))
     const { applier, bundles, compactor, wallMs } = parts
     yield* applier.restore
@@ -98,7 +98,7 @@ export const make: (
     return {
       connect: (respond, _onParked, address) => new SignedConnection(forClients, respond, address),
       identity: () => cluster,
-      gauges: Gauges.make(machine, () => ({ nowMs: wallMs(), dateMs: wallMs() }), onDefect),
+      gauges: Gauges.make(core, () => ({ nowMs: wallMs(), dateMs: wallMs() })),
       applied: Effect.sync(() => applier.end),
       failure: Deferred.await(failure),
       snapshot: applier.snapshot,
