@@ -3,7 +3,7 @@ import { expect, it } from "@effect/vitest"
 import { Effect, References, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { Actor, Job, ReadOnly, ReplicatedClient } from "@synod/synod"
-import { Simulation, TestActor, TestCluster } from "@synod/synod/testing"
+import { busyFor, Simulation, TestActor, TestCluster } from "@synod/synod/testing"
 import * as Admin from "../../src/actors/admin.ts"
 import { contractOf } from "../../src/actors/contract.ts"
 import { evenStart } from "../../src/model/Partition.ts"
@@ -21,6 +21,7 @@ const Post = Actor.make("Post", {
     Rpc.make("Pass", { payload: { steps: Schema.Array(Step), text: Schema.String } }),
     Rpc.make("Storm"),
     Rpc.make("Mend"),
+    Rpc.make("Ponder"),
     Rpc.make("Order"),
     Rpc.make("Count", { success: Schema.Int }).annotate(ReadOnly, true),
   ),
@@ -31,6 +32,8 @@ const Fetch = Job.make("Fetch", {
   success: Schema.String,
   run: () => Effect.succeed("x".repeat(30_000)),
 })
+
+let pondered = 0
 
 const server = Actor.implement(Post, {
   state: Schema.Int,
@@ -46,6 +49,11 @@ const server = Actor.implement(Post, {
       for (let sent = 0; sent < step.count; sent++) yield* Pass({ steps, text: "x".repeat(step.length) })
     },
     Storm: (_, { key }) => Effect.forEach("ab", (letter) => Post.send(key + letter).Storm(), { discard: true }),
+    *Ponder() {
+      busyFor("1500 millis")
+      pondered++
+      yield* Post.send("broken").Pass({ steps: [], text: "x".repeat(20_000) })
+    },
     Mend: (_, self) => self.set(1),
     Count: (_, self) => self.state,
   },
@@ -93,6 +101,23 @@ test("one sender cannot use up the room of its type", function* () {
   yield* fill((number) => pass("greedy", to(`broken ${number}`)))
   yield* expectServed("ann")
 })
+
+it.effect.each([1, 2, 3])(
+  "a call that finds no room runs once, though it costs its node the lead (seed %i)",
+  (seed) =>
+    Effect.gen(function* () {
+      yield* fill(() => pass("greedy", to("broken")))
+      pondered = 0
+      const errors = yield* Effect.replicateEffect(Effect.flip((yield* Post.client)("greedy").Ponder()), 4)
+      expect(errors).toMatchObject(Array(4).fill({ _tag: "Unavailable", code: "NoRoom" }))
+      expect(pondered).toBe(4)
+    }).pipe(
+      Effect.provide(TestCluster.layer({ services: [server], timeLimits: true })),
+      (test) => Simulation.run(test, { seed }),
+      Effect.provideService(Knobs, { outboxWeight }),
+      Effect.provideService(References.MinimumLogLevel, "None"),
+    ),
+)
 
 test("neither can one receiver that is stuck", function* () {
   yield* fill((number) => pass(`sender ${number}`, to("broken")))

@@ -183,7 +183,7 @@ export class PendingCall extends CallerRequest<Exit, CallError> {
         return this.leaveSession()
       case "Unavailable":
         // The log has looked into the session first, so no earlier attempt has taken effect either.
-        if (answer.moved !== undefined) this.isInDoubt = false
+        if (answer.moved !== undefined || answer.isKept === true) this.isInDoubt = false
         return this.fail(refused(answer), answer.why)
       case "TokenRefused":
         return this.fail(answer, answer.message)

@@ -25,6 +25,7 @@ import { aliasesOf, isOnlyAtLeader, recogniseAtLeader } from "./callers/repeats.
 import type { DueRow } from "./DueRows.ts"
 import type { Frame } from "./Frame.ts"
 import type { InnerCalls } from "./InnerCalls.ts"
+import { answerOf, exitOfRefusal } from "./keptRefusals.ts"
 import { MachineState } from "./MachineState.ts"
 import type { Obstacle } from "./Obstacle.ts"
 import type { Procedure } from "./Procedure.ts"
@@ -288,29 +289,35 @@ export abstract class Evaluator extends MachineState {
     const owner = ownerOf(entry)
     if (this.sessions.isBehind(session, this.nowMs, settled)) this.write({ _tag: "Used", session, settled })
     const known = this.sessions.find(session, request, this.limits, owner)
-    if (typeof known !== "string") return { _tag: "Answered", exit: known, ageMs: 0 }
+    if (typeof known !== "string") return answerOf(known)
     if (known === "too many answers" && isOnlyAtLeader(this, entry)) {
       if (!this.sessions.isHeldUpBy(session, request, this.limits)) return sessionIsFull
     } else if (known !== "new") return refusals[known]
-    if (keys === undefined) return this.keepAnswer(session, this.schedule(entry, seed))
+    if (keys === undefined) return this.keepAnswer(entry, this.schedule(entry, seed))
     const [remembered, fresh] = this.idempotencyCache.find(keys, this.nowMs, this.limits)
     if (typeof remembered === "string" && remembered !== "new") return refusals[remembered]
     const kept = remembered === "new" ? this.schedule(entry, seed) : measure(request, remembered, owner)
-    if ("_tag" in kept) return kept
+    if ("_tag" in kept) return this.keepRefusal(entry, kept)
     const isAtLeader = isOnlyAtLeader(this, entry)
     for (const key of isAtLeader ? [...fresh, ...aliasesOf(this, entry, fresh)] : fresh) {
       const { exit, length } = isAtLeader ? this.idempotencyCache.fitting(key, kept, this.limits) : kept
       this.write({ _tag: "Remembered", key, exit, length })
     }
-    return this.keepAnswer(session, kept)
+    return this.keepAnswer(entry, kept)
   }
 
-  private keepAnswer(session: string, kept: KeptAnswer | Answer): Answer {
-    if ("_tag" in kept) return kept
+  /** No idempotency key remembers it, so the caller can try again with the same key. */
+  private keepRefusal(call: Call, refusal: Answer): Answer {
+    const exit = exitOfRefusal(refusal)
+    return exit === undefined ? refusal : this.keepAnswer(call, measure(call.request, exit, ownerOf(call)))
+  }
+
+  private keepAnswer(call: Call, kept: KeptAnswer | Answer): Answer {
+    if ("_tag" in kept) return this.keepRefusal(call, kept)
     const { exit, length, owner, request } = kept
-    const write = { _tag: "Kept", session, request, exit, length } as const
+    const write = { _tag: "Kept", session: call.session, request, exit, length } as const
     this.write(owner === undefined ? write : { ...write, owner })
-    return { _tag: "Answered", exit, ageMs: 0 }
+    return answerOf(exit)
   }
 
   /** Runs a call, unless a lock is in its way. An answer in place of an exit is not kept. */

@@ -15,6 +15,7 @@ import { describeDefect } from "./EntryContext.ts"
 import type { Frame, Step } from "./Frame.ts"
 import type { Obstacles } from "./Obstacle.ts"
 import { withBorrowed } from "./callers/borrowed.ts"
+import { escapeDefect } from "./keptRefusals.ts"
 import { shortenDefect } from "./longDefects.ts"
 import { checkOutcome, encodeError, encodeResult } from "./outcome.ts"
 import type { Compiled, OnDefect, Procedure } from "./Procedure.ts"
@@ -166,7 +167,9 @@ export class ServiceInstance {
       this.onDefect(fullName, defect)
       return seal({
         _tag: "Died",
-        defect: describeDefect(defect, frame.context.isReplayed ? undefined : this.service.provided.schemas),
+        defect: frame.context.isReplayed
+          ? describeDefect(defect)
+          : escapeDefect(describeDefect(defect, this.service.provided.schemas)),
         ...procedure.defect(defect),
       })
     }

@@ -200,6 +200,8 @@ export const Unavailable = Message.make("Unavailable", {
   isFinal: added.flag,
   /** Only this request must wait, so the client asks again shortly, and keeps its node. */
   isPause: added.flag,
+  /** The session keeps this refusal, so no other attempt of the call can take effect. */
+  isKept: added.flag,
   moved: Schema.optional(Moved),
   /** A `RefusalCode`. It may be any text, so that a client can still read the refusal of a later version. */
   code: Schema.optional(Schema.String),

@@ -10,6 +10,7 @@ import { buckets, contains, type Range } from "../../../model/Partition.ts"
 import { keysOf, propsOf } from "../../../replicated/machine/annotations.ts"
 import type { Batch, Call } from "../../../replicated/machine/Batch.ts"
 import { idOf } from "../../../replicated/machine/Chain.ts"
+import { isRefusal } from "../../../replicated/machine/keptRefusals.ts"
 import { storedStateOf } from "../../../replicated/machine/deploy/Upkeep.ts"
 import { LeaderEvaluator, type Policy } from "../../../replicated/machine/LeaderEvaluator.ts"
 import { placementOf } from "../../../replicated/machine/partitions/Placement.ts"
@@ -102,7 +103,7 @@ export class Judge {
       const target = machine.ownership?.state.split?.target.number ?? number
       for (const { exit, ...kept } of writeSet.clients.filter((write) => write._tag === "Kept")) {
         const call = entries.get(requestOf(kept))
-        if (call === undefined || call.transaction !== undefined) continue
+        if (call === undefined || call.transaction !== undefined || isRefusal(exit)) continue
         this.#answers.toCalls.push({ key: keyOf(machine, call), position: journal.position, exit })
         if (call.service === Wire.service && exit._tag === "Success") onStep(call.procedure, target)
       }
