@@ -87,12 +87,16 @@ export const contain = <A>(report: Report, places: () => ReadonlyArray<string>, 
 /** A backlog may last so long, by the service's clock. */
 const warnAfterMs = 60_000
 
+/** A leader does not evaluate the batch that asks for a hold, so two that it does may be this far apart. */
+const maxUnseen = 2
+
 const isAtLimit = ({ dueWork }: ServiceInstance): boolean => dueWork.handledRows >= maxDueRowsPerBatch
 
 /** The services that have more due rows than a batch may handle. If that never ends, nor do the entries for them. */
 export class Backlogs {
   /** When to warn of each; `Infinity` once that is done. */
   private readonly warnAtMs = new Map<string, number>()
+  private batches = 0
   private readonly warn: (message: string) => void
 
   constructor(warn: (message: string) => void) {
@@ -100,7 +104,10 @@ export class Backlogs {
   }
 
   /** Call it after each batch that this node has evaluated. Warns once per backlog. */
-  observe({ active, nowMs }: Evaluator, isBehind = isAtLimit): void {
+  observe({ active, batches, nowMs }: Evaluator, isBehind = isAtLimit): void {
+    // Another node has led meanwhile, and the backlogs may have ended.
+    if (batches > this.batches + maxUnseen) this.warnAtMs.clear()
+    this.batches = batches
     for (const service of active.services) {
       if (isBehind(service)) this.continues(service.service.name, nowMs)
       else this.warnAtMs.delete(service.service.name)
@@ -115,7 +122,7 @@ export class Backlogs {
       `service "${name}" has handled due rows for ${
         warnAfterMs / 1000
       } seconds without a break, and more are waiting. ` +
-        "If its onDue makes rows due at a time that has passed, that never ends: choose a later time",
+        "That never ends if its onDue makes rows due at a time that has passed, or if its actors keep sending each other messages",
     )
   }
 }

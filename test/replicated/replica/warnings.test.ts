@@ -1,9 +1,10 @@
 /** What a replica tells its operator about the data of its services. */
-import { expect } from "@effect/vitest"
+import { expect, it } from "@effect/vitest"
 import { Effect, Logger, References, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
 import * as Table from "../../../src/model/Table.ts"
 import type { ReplicatedLogService } from "../../../src/protocols/ReplicatedLog.ts"
+import { Backlogs } from "../../../src/replicated/replica/Defects.ts"
 import type { Options } from "../../../src/replicated/replica/options.ts"
 import * as ReplicatedService from "../../../src/replicated/ReplicatedService.ts"
 import { scriptedOn, world } from "../fixture.ts"
@@ -59,6 +60,18 @@ world(
       expect(warnings).toEqual([expect.stringMatching(/^service "Bell" has handled due rows for 60 seconds.*onDue/)])
     }),
 )
+
+it("a backlog does not count the time in which another node has led", () => {
+  const warnings: Array<string> = []
+  const backlogs = new Backlogs((warning) => warnings.push(warning))
+  const active = { services: [{ service: { name: "Bell" } }] }
+  const observe = (batches: number, nowMs: number) => backlogs.observe({ active, batches, nowMs } as never, () => true)
+  observe(1, 0)
+  observe(20, 70_000)
+  expect(warnings).toEqual([])
+  observe(21, 140_000)
+  expect(warnings).toHaveLength(1)
+})
 
 const Notes = ReplicatedService.make("Notes", {
   rpcs: RpcGroup.make(Rpc.make("Add", { payload: { count: Schema.Int, length: Schema.Int } })),
