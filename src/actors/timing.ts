@@ -26,7 +26,9 @@ const millisOf = (subject: string, option: string, input: Duration.Input): numbe
   const ms = Option.isNone(duration) || Number.isNaN(input) ? NaN : Duration.toMillis(duration.value)
   if (Number.isFinite(ms) && (option !== "every" || ms > 0)) return ms
   throw new TypeError(
-    `"${option}" of ${subject} is ${Formatter.format(input)}; use a positive duration, like "5 minutes"`,
+    `"${option}" of ${subject} is ${
+      Formatter.format(input)
+    }; use a positive duration, like "5 minutes", in weeks or smaller units`,
   )
 }
 

@@ -87,3 +87,14 @@ export const describeAll = (receivers: Receivers, schemas: ProvidedByKey, system
     'with "synod messages"'
   )
 }
+
+/** A note on the jobs without a caller, as all from older versions are. Only a run shows whether an `onResult` reads one. */
+export const describeCallerless = (schemas: ProvidedByKey, { outbox }: Channels): ReadonlyArray<string> => {
+  const lacksCaller = ({ isAwaited, kind, procedure, provided }: Entry) =>
+    provided === undefined && kind !== "failed" && (isAwaited === true || procedure.startsWith(resultProcedureOf("")))
+  const count = schemas.size === 0 ? 0 : Iterable.size(Iterable.filter(outbox, lacksCaller))
+  return count === 0 ? [] : [
+    `note: no caller is stored with ${counted(count, "waiting job")}. If "onResult" reads the caller, use ` +
+    "Effect.serviceOption there, or their results will be stuck",
+  ]
+}

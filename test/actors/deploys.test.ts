@@ -71,6 +71,18 @@ it("preflight fails a version that cannot read a waiting message or job, and cou
   ])
 })
 
+it("preflight counts the jobs without a caller whose results are awaited, and passes", () => {
+  const job = pay("Pay", Schema.Int)
+  const program = (provided = {}) => [room([job], { provided, onResult: { Pay: () => Effect.void } }), inbox(), Queues]
+  const bench = new Bench(...program())
+  bench.call(bench.open(), "Room.Run", { key: hall, payload: script(() => job.enqueue(5)) })
+  const source = { parts: bench.image, stores: new Stores(new MemoryEngine(Effect.void)) }
+  const findings = (provided = {}) => finish(preflight(program(provided).map(compile), source, [])).findings
+  const note = { fails: false, text: expect.stringMatching(/^no caller is stored with 1 waiting job/) }
+  expect(findings()).not.toContainEqual(expect.objectContaining(note))
+  expect(findings({ Caller: Schema.String })).toContainEqual(expect.objectContaining(note))
+})
+
 it("preflight also reads a message that is stuck on a bug", () => {
   const { Bell } = bell("Ring", Schema.String)
   let tries = 0

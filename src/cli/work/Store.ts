@@ -106,6 +106,12 @@ export const printOverview = Effect.fnUntraced(
 /** The most that the services list at once. */
 const pageSize = 1000
 
+/** The queue of an actor's job has a prefix, which is easy to forget. */
+const suggestName = Effect.fnUntraced(function* <State extends string>(store: Store<State>, given: string) {
+  const meant = (yield* talliesOf(store, {})).find(({ name }) => name.endsWith(`/${given}`))
+  if (meant !== undefined) yield* printError(`Did you mean ${JSON.stringify(meant.name)}?`)
+})
+
 /** Prints up to `limit` pieces of work, and says on standard error if there are more. */
 export const printList = Effect.fnUntraced(
   function* <State extends string>({ piece }: Kind<State>, store: Store<State>, filter: Filter<State>, limit: number) {
@@ -121,6 +127,7 @@ export const printList = Effect.fnUntraced(
       items.map(({ value }) => value),
       items.length === 0 ? `there are no such ${piece}s` : tableOf([store.head, ...items.map(({ cells }) => cells)]),
     )
+    if (items.length === 0 && filter.name !== undefined) yield* suggestName(store, filter.name)
     if (after !== null) yield* printError(`There are more ${piece}s than these ${limit}. Raise --limit to see them.`)
   },
 )

@@ -77,7 +77,8 @@ const noClient = "a handler has no client; reach an actor with send or local, an
 
 const noCaller =
   "nothing has provided it to this run. A message, a timer, a job's result and a direct call get only what their sender had, so " +
-  "give the sender's procedure the middleware too, or provide a value to the send with Effect.provideService"
+  "give the sender's procedure the middleware too, or provide a value to the send with Effect.provideService. " +
+  "For work that waits already, read it with Effect.serviceOption"
 
 /** The message of a defect, with the cure if there is a usual one. `provided` has the keys in the option of that name. */
 export const describeDefect = (defect: unknown, provided?: ReadonlyMap<string, unknown>): string => {

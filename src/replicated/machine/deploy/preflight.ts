@@ -156,6 +156,9 @@ const isConverted = ({ obstacle, stored }: StoredState, { codecs }: Compiled): b
     Predicate.isNotNullish(partAt(stored, path)) && !isRows(partAt(stored, path), "Table")
   )
 
+/** Begins a finding of a service that fails nothing. */
+const note = /^note: /
+
 /** What the service itself finds. Rows that its Schema refuses make it throw, and so leave the rest unchecked. */
 const ofService = (instance: ServiceInstance): ReadonlyArray<OfService> => {
   const { preflight } = instance.service
@@ -164,7 +167,7 @@ const ofService = (instance: ServiceInstance): ReadonlyArray<OfService> => {
     Array.from(preflight(storedStateOf(instance).migrated().value, instance.providedSchemas()))
   )
   return Result.getOrElse(faults, (error) => [`its own check has died: ${messageOf(error)}`])
-    .map((text) => ({ kind: "refused", fails: true, text }))
+    .map((text) => ({ kind: "refused", fails: !note.test(text), text: text.replace(note, "") }))
 }
 
 /** Whether this version would look for any row of a service in another partition. A node compares only fingerprints and samples. */
