@@ -9,7 +9,7 @@ import * as Rpc from "effect/rpc/Rpc"
 import { isStreamSchema } from "effect/rpc/RpcSchema"
 import { once } from "../../internal/memoize.ts"
 import { messageOf } from "../../internal/messageOf.ts"
-import { copyOf } from "../../model/Json.ts"
+import { copyOf, nestsAtMost } from "../../model/Json.ts"
 import { isAnyJson } from "../../model/storable/collections.ts"
 import * as Storable from "../../model/storable/Storable.ts"
 import type { Key } from "../../model/table/Key.ts"
@@ -19,6 +19,8 @@ import { Topics } from "../wire/watches.ts"
 import { accessOf, defectSchemaOf, keysOf, parseOptionsOf, propsOf, ReadOnly, TimeLimit } from "./annotations.ts"
 import { Codecs } from "./codec/Codecs.ts"
 import { compileForCommands, type ForCommands } from "./commands/compile.ts"
+import { mayNestDeeply } from "./depth.ts"
+import { maxStoredDepth } from "./limits.ts"
 import { Migrations } from "./deploy/Migrations.ts"
 import { type DueTable, dueTablesOf } from "./DueRows.ts"
 import * as Exact from "./Exact.ts"
@@ -90,6 +92,7 @@ export interface Compiled {
   readonly uses: ReadonlyMap<string, ReadonlyArray<string>>
   readonly isReentrant: boolean
   readonly hasOnlyFlags: boolean
+  readonly mayHaveDeepChanges: () => boolean
   readonly placement: Placement | undefined
   readonly provided: Provided
   /** The errors of the middleware that guards its watches. */
@@ -170,7 +173,8 @@ const defectOf = (rpc: Rpc.Any): Procedure["defect"] => {
   const codec = schema && SchemaCodec.make(schema)
   return (defect) => {
     const encoded = codec && Result.getOrUndefined(Result.try(() => ({ value: codec.encode(defect) })))
-    return encoded !== undefined && JsonLength.of(encoded) <= maxDefectValueLength ? encoded : undefined
+    if (encoded === undefined || !nestsAtMost(encoded, maxStoredDepth)) return undefined
+    return JsonLength.of(encoded) <= maxDefectValueLength ? encoded : undefined
   }
 }
 
@@ -263,6 +267,7 @@ const compiled = (service: Any): Compiled => {
     uses: usesOf(service, refuse),
     isReentrant: service.reentrant === true,
     hasOnlyFlags: service.onlyFlags === true,
+    mayHaveDeepChanges: once(() => mayNestDeeply(changes.ast)),
     placement: placementOf(service),
     provided: new Provided(service.provided ?? {}, (schema, what) => codecOf(schema, what, refuse, unshared), refuse),
     watchError: SchemaCodec.make(errorOf(watchOf(service))),

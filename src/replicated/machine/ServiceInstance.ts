@@ -15,6 +15,7 @@ import { describeDefect } from "./EntryContext.ts"
 import type { Frame, Step } from "./Frame.ts"
 import type { Obstacles } from "./Obstacle.ts"
 import { withBorrowed } from "./callers/borrowed.ts"
+import { checkAnswer, checkDepth } from "./depth.ts"
 import { escapeDefect } from "./keptRefusals.ts"
 import { shortenDefect } from "./longDefects.ts"
 import { checkOutcome, encodeError, encodeResult } from "./outcome.ts"
@@ -136,8 +137,9 @@ export class ServiceInstance {
   ): Sealed {
     const { fullName, handle, isReadOnly } = procedure
     const isSampled = !isReadOnly && this.digests?.samples(name) === true
-    const seal = !isSampled ? sealExit : (exit: messages.Exit) => {
-      this.digests?.answered(exit)
+    const seal = (exit: messages.Exit) => {
+      if (!frame.context.isReplayed) checkAnswer(exit, procedure.schema)
+      if (isSampled) this.digests?.answered(exit)
       return sealExit(exit)
     }
     try {
@@ -271,6 +273,7 @@ export class ServiceInstance {
   ): boolean {
     const { calls, inherits, isolation } = frame
     const encoded = changes.map((change) => this.service.change.encode(change))
+    if (!frame.context.isReplayed && this.service.mayHaveDeepChanges()) checkDepth(encoded, "one of its changes")
     const nextIndex = this.indexIn(frame) + (encoded.length > 0 ? 1 : 0)
     const step = { service: this, state, changes, encoded, nextIndex, isSampled }
     calls?.pending.add(step)

@@ -172,3 +172,6 @@ export const maxShownEntries = 16_384
 
 /** The estimated length at which those end too. */
 export const maxShownLength = 4_194_304
+
+/** How deeply a state, a row, an answer or a change may nest. It does not apply to a log of commands. */
+export const maxStoredDepth = 500

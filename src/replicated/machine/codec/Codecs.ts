@@ -14,6 +14,7 @@ import { type Definition, definitionOf } from "../../../model/table/Definition.t
 import type { Stored } from "../../../model/table/Rows.ts"
 import { TableValue } from "../../../model/table/value.ts"
 import { isAnyOf } from "../../../runtime/plain.ts"
+import { withBoundedDepth } from "../depth.ts"
 import { reachableFrom, schemaOf } from "../schemaParts.ts"
 import { fieldOf, isFields, untransformed } from "../stored/Stored.ts"
 import { type Codec, expect, pairOf, plain, through, Whole } from "./Codec.ts"
@@ -103,7 +104,7 @@ export class Codecs {
 
   /** A row has no place of its own, so neither have the tables in it. */
   constructor({ ast }: Schema.Constraint, of: "state" | "row" = "state") {
-    this.root = this.of(ast, { path: of === "state" ? [] : undefined, isChecked: true })
+    this.root = withBoundedDepth(this.of(ast, { path: of === "state" ? [] : undefined, isChecked: true }), ast, of)
   }
 
   private of(ast: AST, outer: Place): Codec {
@@ -246,7 +247,7 @@ export class Codecs {
   }
 
   private table(ast: AST, definition: Definition, { isChecked, mayGo = false, path }: Place, whole: Whole): Codec {
-    const row = this.of(definition.row, { isChecked, path: undefined })
+    const row = withBoundedDepth(this.of(definition.row, { isChecked, path: undefined }), definition.row, "row")
     const validateAndFreeze = isChecked ? Storable.make(schemaOf(definition.row), { bareRecords: true }) : identity
     const hasOlderForm = ast.encoding?.[0].to._tag === "Union" || !addedLinks(ast).every(isDefault)
     const hasInnerTables = contains(definition.row, (part) => definitionOf(part) !== undefined)
