@@ -6,9 +6,9 @@
  */
 import { Context, type Option } from "effect"
 import { EventHeap } from "./EventHeap.ts"
-import { heapGrowth } from "./heapGrowth.ts"
 import { afterMicrotasks, isolated } from "./microtasks.ts"
 import { within } from "./timeLimit.ts"
+import { heapGrowth, processorMs } from "./usage.ts"
 
 /** Starts one-shot timers; all delays are in milliseconds. */
 export interface Timers {
@@ -22,6 +22,8 @@ export interface Timers {
   readonly within?: <A>(limitMs: number, run: () => A) => Option.Option<A>
   /** The part of the free heap that the function has filled which `within` has just stopped. Virtual timers lack it. */
   readonly heapGrowth?: () => number
+  /** The processor time of that function. Virtual timers lack it, since no simulated pause falls within a function. */
+  readonly processorMs?: () => number
   /** Calls back once the running code has ended. Virtual timers have it only on a node with time limits. */
   readonly soon?: (callback: () => void) => void
   /** Runs a task whose time limits may cover promises: see `microtasks.ts`. Virtual timers lack it. */
@@ -72,6 +74,7 @@ const make = (): Timers => {
     clock: () => performance.now(),
     within,
     heapGrowth,
+    processorMs,
     soon: afterMicrotasks,
     isolated,
     after: (delayMs, callback) => {

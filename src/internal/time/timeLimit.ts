@@ -13,7 +13,7 @@ import { hasBuiltins } from "../builtin.ts"
 import { memoizeLast } from "../memoize.ts"
 import { markGlobals } from "../private/effect.ts"
 import { currentBlame, restoreBlame, withBlame } from "../strays.ts"
-import { markHeap } from "./heapGrowth.ts"
+import { markUsage } from "./usage.ts"
 import { exempt } from "./stalls.ts"
 import { watch } from "./watchdog.ts"
 
@@ -82,7 +82,7 @@ const attempt = <A>(limitMs: number, run: () => A): Option.Option<A> => {
 /** Returns the result of a function, or nothing if its time was up. Each call wakes a thread. In a web page there is no limit. */
 export const within = <A>(limitMs: number, run: () => A): Option.Option<A> => {
   if (!hasBuiltins) return Option.some(run())
-  markHeap(performance.now())
+  markUsage(performance.now())
   return withinMore(limitMs, run)
 }
 

@@ -130,10 +130,16 @@ export const toWriteSet = (last: LoggedPart, joined: string): WriteSet => {
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// A notice tells other nodes of a long read; see `replica/turns/LongReads.ts`. It has the form of a part that follows no write
+// A notice tells other nodes of a long run; see `replica/turns/notices.ts`. It has the form of a part that follows no write
 // set, so every version skips it.
 
-export const Notice = Schema.Struct({ _tag: Schema.Literals(["Begins", "Ended"]), origin: Schema.String, run: LongRun })
+export const Notice = Schema.Struct({
+  _tag: Schema.Literals(["Begins", "Ended", "Late"]),
+  origin: Schema.String,
+  run: LongRun,
+  /** Names the very call or row that was stopped late. */
+  name: Schema.optionalKey(Schema.String),
+})
 export type Notice = typeof Notice.Type
 
 const notice = "notice"

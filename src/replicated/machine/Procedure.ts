@@ -267,7 +267,7 @@ const compiled = (service: Any): Compiled => {
     uses: usesOf(service, refuse),
     isReentrant: service.reentrant === true,
     hasOnlyFlags: service.onlyFlags === true,
-    mayHaveDeepChanges: once(() => mayNestDeeply(changes.ast)),
+    mayHaveDeepChanges: () => mayNestDeeply(changes.ast),
     placement: placementOf(service),
     provided: new Provided(service.provided ?? {}, (schema, what) => codecOf(schema, what, refuse, unshared), refuse),
     watchError: SchemaCodec.make(errorOf(watchOf(service))),

@@ -42,6 +42,7 @@ import { makeStatus } from "./status.ts"
 import { BlockedRequests } from "./transactions/BlockedRequests.ts"
 import { CommitCoordinator } from "./transactions/CommitCoordinator.ts"
 import { TransactionRequests } from "./transactions/TransactionRequests.ts"
+import { LateStops } from "./turns/LateStops.ts"
 import { LongReads } from "./turns/LongReads.ts"
 import { CommonRules, CommonServices } from "./versions.ts"
 import type { InstallerParts } from "./writeSets/Installer.ts"
@@ -174,7 +175,9 @@ export class Parts {
       awaitsRows: (entry) => this.leader.awaitsRows(entry),
       onTurn: this.onTurn,
     })
+    const lateStops = new LateStops(core)
     const leader = this.leader = new Leader({
+      lateStops,
       ...core,
       queue,
       installedEnd,
@@ -188,7 +191,7 @@ export class Parts {
     const reads = this.reads = new Reads(log, hostClock, timers, (effect) => soon(() => fork(effect)))
     core.turns.isAwaitingLog = () => queue.isUnderWay || reads.isUnderWay
     const readClock = this.readClock = new ReadClock({ ...core, clock, tick })
-    this.queries = new Queries({ ...core, longReads, momentOf: (service) => readClock.momentOf(service) })
+    this.queries = new Queries({ ...core, lateStops, longReads, momentOf: (service) => readClock.momentOf(service) })
     this.liveQueries = liveQueries
     this.partition = machine.ownership &&
       new LocalPartition(machine, () => liveQueries.runs.endAll(), () => leader.startOver())
@@ -202,7 +205,8 @@ export class Parts {
     const { onAnswered, onInstalled, onProgress, onRestored, onRowsReady } = this
     const rows = this.rows = options.rows && new RowKeeper({ ...core, ...options.rows, leader, onReady: onRowsReady })
     const compactor = this.compactor = prepared.compactor({ ...core, rows })
-    const onNotice = (notice: Notice) => this.applier.hasReplayed && longReads.hear(notice)
+    const onNotice = (notice: Notice) =>
+      this.applier.hasReplayed && (notice._tag === "Late" ? lateStops : longReads).hear(notice)
     const events = { onInstalled, onAnswered, onNotice }
     const engine = this.engine = prepared.engine({
       ...core,

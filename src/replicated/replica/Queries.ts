@@ -8,7 +8,7 @@ import { knobs } from "../../internal/knobs.ts"
 import { finishPromises, withPromises } from "../../internal/time/microtasks.ts"
 import type { Obstacle } from "../machine/Obstacle.ts"
 import { type Reads, ReadSet } from "../machine/ReadSet.ts"
-import { ofRead, type Runnable } from "../machine/Runnable.ts"
+import { ofRead, type Overrun, type Runnable } from "../machine/Runnable.ts"
 import type { ServiceInstance } from "../machine/ServiceInstance.ts"
 import type { Timestamp } from "../machine/Timestamp.ts"
 import type { Lock } from "../machine/transactions/locks.ts"
@@ -18,6 +18,7 @@ import type * as messages from "../wire/messages.ts"
 import type { Core } from "./core.ts"
 import type { Accepted } from "./payloads.ts"
 import { Backlog, type Item } from "./turns/Backlog.ts"
+import type { LateStops } from "./turns/LateStops.ts"
 import type { LongReads } from "./turns/LongReads.ts"
 import { culpritOf, defectAfter, lateMs } from "./turns/Overruns.ts"
 import { shortTryMs } from "./turns/ShortTries.ts"
@@ -52,6 +53,7 @@ export interface Basis {
 }
 
 interface Dependencies extends Pick<Core, "machine" | "timers" | "turns" | "seed" | "isolated"> {
+  readonly lateStops: LateStops
   readonly longReads: LongReads
   readonly momentOf: (service: ServiceInstance) => Timestamp
 }
@@ -133,14 +135,16 @@ export class Queries {
 
   /** Runs a query at once, with a time limit of its own. Returns `undefined` if it has turned out to be long, and must wait. */
   now(job: Job): Reading | undefined {
-    const { longReads, turns: { shortTries } } = this.with
+    const { longReads, turns: { overruns, shortTries } } = this.with
+    overruns.screen(job.runnable, () => nameOf(job.query))
     return shortTries.isNeeded(job.runnable) ? this.shortTry(job) : this.within(job, longReads.begin(job.runnable))
   }
 
   /** Runs quick queries at once, until this time has passed. Returns the readings of the first ones; none if the first is slow. */
   some(jobs: ReadonlyArray<Job>, limitMs: number): ReadonlyArray<Reading> {
-    const { machine: { tables }, timers: { within } } = this.with
+    const { machine: { tables }, timers: { within }, turns } = this.with
     if (jobs.length === 1 || within === undefined) return jobs.slice(0, 1).flatMap((job) => this.now(job) ?? [])
+    const beginMs = turns.nowMs()
     const done: Array<Done> = []
     const run = () => this.runInto(done, jobs, limitMs)
     const isTimed = jobs.some(({ runnable }) => runnable.limitMs < Infinity)
@@ -151,7 +155,7 @@ export class Queries {
     for (const { job, ms } of kept) this.ran(job, ms, true)
     const stopped = wasStopped ? jobs[kept.length] : undefined
     if (stopped !== undefined) {
-      stopped.query = decodedAgain(stopped.query)
+      this.afterStop(stopped, togetherMs, turns.nowMs() - beginMs)
       this.ran(stopped, togetherMs, false)
     }
     return kept.map(({ reading }) => reading)
@@ -203,12 +207,19 @@ export class Queries {
       ? read()
       : Option.getOrUndefined(withPromises(within, limitMs, read))
     const ms = turns.nowMs() - beginMs
-    if (reading === undefined) job.query = decodedAgain(job.query)
-    else {
-      this.ran(job, ms, true)
-      longReads.ended(job.runnable, ms)
-    }
+    if (reading === undefined) return { reading: this.afterStop(job, limitMs, ms), ms }
+    this.ran(job, ms, true)
+    longReads.ended(job.runnable, ms)
     return { reading, ms }
+  }
+
+  /** Readies a query for its next try. Gives a reading if it has delayed its stop for too long to get one. */
+  private afterStop(job: Job, limitMs: number, elapsedMs: number): Reading | undefined {
+    job.query = decodedAgain(job.query)
+    const defect = this.with.lateStops.judge({ runnable: job.runnable, limitMs, elapsedMs })
+    if (defect === undefined) return undefined
+    this.with.longReads.ended(job.runnable, elapsedMs)
+    return this.blame(job, defect)
   }
 
   private shortTry(job: Job): Reading | undefined {
@@ -277,12 +288,18 @@ export class Queries {
     return { exit, hasToldTime, obstacle, locks, basis }
   }
 
-  /** Its client has usually sent the query again already. */
-  private stopped({ query, runnable }: Job, allowedMs: number, defect = defectAfter(allowedMs, runnable)): Reading {
-    const { longReads, machine, turns: { overruns } } = this.with
+  private stopped(job: Job, allowedMs: number, defect = defectAfter(allowedMs, job.runnable)): Reading {
+    const { runnable } = job
+    const { longReads, turns: { overruns } } = this.with
     const culprit = defect.hadFullLimit ? culpritOf(runnable) : undefined
     if (culprit !== undefined) overruns.add(runnable, culprit)
     longReads.ended(runnable, allowedMs, culprit)
+    return this.blame(job, defect)
+  }
+
+  /** Its client has usually sent the query again already. */
+  private blame({ query, runnable }: Job, defect: Overrun): Reading {
+    const { machine, turns: { overruns } } = this.with
     overruns.quarantine(nameOf(query), defect)
     machine.surroundings.onDefect(runnable.procedure, defect)
     return died(defect.message)

@@ -212,7 +212,11 @@ export class RequestQueue {
   private shift(maxCount: number): Array<Request> {
     if (maxCount === 0) return []
     const slow = this.waiting.takeSlow()
-    if (slow !== undefined) return [slow]
+    if (slow !== undefined) {
+      const { entry, runnable } = slow
+      if (entry._tag === "Call") this.with.turns.overruns.screen(runnable, () => nameOfCall(entry))
+      return [slow]
+    }
     if (this.again.length > 0) this.waiting.unshift(this.again.splice(0))
     let length = 0
     return this.waiting.takeSlice((request, at) => {

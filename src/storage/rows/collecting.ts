@@ -6,7 +6,7 @@
  * @module
  */
 import { clearInterval, setInterval } from "node:timers"
-import { oldBytes } from "../../internal/time/heapGrowth.ts"
+import { oldBytes } from "../../internal/time/usage.ts"
 
 const checkMs = 250
 

@@ -102,6 +102,15 @@ export class Processor {
     if (ms === Infinity && this.hangs) throw endless()
   }
 
+  /** Takes this much time in one call of native code. A stop has to wait for its end. */
+  spendNatively(ms: number): void {
+    if (!this.#isStopped && this.#state !== "crashed") {
+      this.#workUntil(this.nowMs + ms)
+      this.#isStopped = this.nowMs > this.#deadlineMs
+    }
+    this.spend(0)
+  }
+
   /**
    * Takes the time of the latest run, before the node reads its monotonic clock.
    *
@@ -187,6 +196,8 @@ export class Processor {
  * clocks advance, and it neither sends nor receives meanwhile, so it may lose its leadership. A time limit stops the call.
  * Without one, `Infinity` hangs the node until it is restarted. Outside a simulated node, it does nothing.
  *
+ * With `native`, it stands for one long call of a built-in such as `pbkdf2Sync`, and a stop has to wait for its end.
+ *
  * @example
  * ```ts
  * import { busyFor } from "@synod/synod/testing"
@@ -198,9 +209,10 @@ export class Processor {
  * }
  * ```
  */
-export const busyFor = (duration: Duration.Input): void => {
+export const busyFor = (duration: Duration.Input, options?: { readonly native?: boolean }): void => {
   const processor = isFree ? undefined : Fiber.getCurrent()?.getRef(OwnProcessor) ?? current
-  processor?.spend(Duration.toMillis(duration))
+  if (options?.native === true) processor?.spendNatively(Duration.toMillis(duration))
+  else processor?.spend(Duration.toMillis(duration))
 }
 
 /** Runs code that only watches a node, and so costs it no time. */

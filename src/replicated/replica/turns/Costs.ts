@@ -28,6 +28,9 @@ const maxRemembered = 1024
 /** A burst may mix slow runs with quick ones. So it is over only after this many quick runs in a row. */
 const calmRuns = 32
 
+/** The least that is expected of a new actor, if its procedure cannot be stopped. It is enough to get no brief try. */
+export const unstoppableMs = 250
+
 /** How often an actor has run a procedure lately. Each standing gets an equal share, so regular actors pass a burst of others. */
 export type Standing = "new" | "known" | "regular"
 
@@ -120,6 +123,8 @@ interface Slow {
 class OfProcedure {
   /** They are kept apart, so that a crowd of quick actors cannot push them out. */
   readonly slowActors = new Recent<Slow>(maxRemembered)
+  /** After a late stop, it counts as unstoppable until so many more new actors have been quick. */
+  unstoppableRuns = 0
   private readonly ofRequests = new Trends()
   private readonly ofDueRows = new Trends()
   /** Two generations, since every call changes them, and evicting one at a time is slow. */
@@ -172,7 +177,9 @@ export class Costs {
     const known = this.procedures.get(run.procedure)
     if (known === undefined) return 0
     const ms = known.ofActor(run.actor)
-    if (ms === undefined) return known.trendsOf(run).ofNew.of(run)
+    if (ms === undefined) {
+      return Math.max(known.trendsOf(run).ofNew.of(run), known.unstoppableRuns > 0 ? unstoppableMs : 0)
+    }
     return ms >= slowMs ? ms : Math.max(ms, known.trendsOf(run).ofKnown.of(run))
   }
 
@@ -184,6 +191,16 @@ export class Costs {
   /** Whether this very actor has been slow, and not just others like it. */
   isKnownSlow({ actor, procedure }: Named): boolean {
     return this.procedures.get(procedure)?.slowActors.get(actor) !== undefined
+  }
+
+  /** Whether a stop of this procedure may come late; see `LateStops.ts`. */
+  isUnstoppable({ procedure }: Named): boolean {
+    const known = this.procedures.get(procedure)
+    return known !== undefined && known.unstoppableRuns > 0
+  }
+
+  noteUnstoppable(procedure: string): void {
+    this.changing(procedure).unstoppableRuns = calmRuns
   }
 
   /** Whether the latest messages of its sender were slow. */
@@ -211,11 +228,19 @@ export class Costs {
 
   /** Notes a run that has ended after this time, or was stopped then. */
   note(run: Named, ms: number, hasEnded: boolean): void {
-    this.latest = undefined
-    let known = this.procedures.get(run.procedure)
-    if (known === undefined) this.procedures.set(run.procedure, known = new OfProcedure())
+    const known = this.changing(run.procedure)
     const lastMs = known.ofActor(run.actor)
+    if (known.unstoppableRuns > 0 && lastMs === undefined) {
+      known.unstoppableRuns = ms < slowMs ? known.unstoppableRuns - 1 : calmRuns
+    }
     if (run.cohort !== undefined) known.trendsOf(run).note(run, ms, lastMs)
     known.noteActor(run.actor, Math.max(ms, Math.min(lastMs ?? 0, fading.from) * fading.by), hasEnded ? 0 : ms)
+  }
+
+  private changing(procedure: string): OfProcedure {
+    this.latest = undefined
+    let known = this.procedures.get(procedure)
+    if (known === undefined) this.procedures.set(procedure, known = new OfProcedure())
+    return known
   }
 }

@@ -6,14 +6,14 @@
  * long reads wait at all other nodes, so a majority goes on. If two nodes ask at once, the first in the log wins. The second notice
  * tells the others how long the read took, and whether it has overrun.
  *
- * Nothing but time depends on notices, so they may be lost.
- *
  * @module
  */
 import { Number } from "effect"
-import { type Notice, toNotice } from "../../machine/Chain.ts"
+import type { Notice } from "../../machine/Chain.ts"
 import type { Runnable } from "../../machine/Runnable.ts"
 import type { Core } from "../core.ts"
+import { unstoppableMs } from "./Costs.ts"
+import { sendNotice } from "./notices.ts"
 import { briefMs, reportOf } from "./Overruns.ts"
 
 /** Without a notice, a read gets twice its usual time, within these bounds. A client waits longer than that for a silent node. */
@@ -22,7 +22,7 @@ const unannouncedMs = { minimum: briefMs, maximum: 1000 }
 /** How long a node waits for its own notice. Without a leader that never comes, and stale reads must go on. */
 const noticeTimeoutMs = 1000
 
-/** The pause before a notice is sent again, and before a node asks again after its own read. */
+/** The pause before a node asks again after its own read. */
 const pauseMs = 100
 
 /** A node gives up a claim that it has not used by then. */
@@ -54,7 +54,8 @@ export class LongReads {
   /** Whether a read needs a notice. */
   isLong(runnable: Runnable): boolean {
     const { costs, overruns, shortTries } = this.with.turns
-    const seemsLong = costs.wasStoppedAfter(runnable) >= briefMs || costs.of(runnable) >= unannouncedMs.maximum
+    const seemsLong = costs.wasStoppedAfter(runnable) >= briefMs || costs.of(runnable) >= unannouncedMs.maximum ||
+      (costs.isUnstoppable(runnable) && costs.of(runnable) >= unstoppableMs)
     return seemsLong && !shortTries.isNeeded(runnable) &&
       this.unannouncedLimitOf(runnable) < overruns.allowedMs(runnable)
   }
@@ -78,7 +79,7 @@ export class LongReads {
     this.running = undefined
     // Other nodes may have waited, and must be able to ask first.
     this.become("elsewhere", pauseMs)
-    this.send({ _tag: "Ended", origin: this.with.origin, run: reportOf(runnable, ms, culprit) }, marginMs / pauseMs)
+    sendNotice(this.with, { _tag: "Ended", origin: this.with.origin, run: reportOf(runnable, ms, culprit) }, marginMs)
   }
 
   /** Takes a notice from the log. */
@@ -107,9 +108,11 @@ export class LongReads {
     const { after, origin, turns } = this.with
     this.claim = "asked"
     this.cancelExpiry = after(noticeTimeoutMs, () => this.become("here", unusedMs))
-    this.send(
+    sendNotice(
+      this.with,
       { _tag: "Begins", origin, run: reportOf(runnable, turns.overruns.allowedMs(runnable)) },
-      noticeTimeoutMs / pauseMs,
+      noticeTimeoutMs,
+      () => this.claim === "asked",
     )
   }
 
@@ -118,14 +121,5 @@ export class LongReads {
     this.claim = claim
     this.cancelExpiry = forMs === undefined ? undefined : this.with.after(forMs, () => this.become("free"))
     if (claim !== "elsewhere") this.listeners.forEach((listener) => listener())
-  }
-
-  /** A long read may have cost its node the lead, or its connections. So a notice needs several tries. */
-  private send(notice: Notice, retries = 0): void {
-    const { after, submit } = this.with
-    if (notice._tag === "Begins" && this.claim !== "asked") return
-    submit(toNotice(notice), () => {
-      if (retries > 0) after(pauseMs, () => this.send(notice, retries - 1))
-    })
   }
 }

@@ -87,6 +87,18 @@ const tooGreedy = (ms: number): Overrun =>
     true,
   )
 
+const nativeCure = "move that work into a job, or give the procedure a longer TimeLimit"
+
+/** The defect of a handler that has exceeded its time limit, and could not be stopped then. */
+export const nativeOverrun = (ms: number): Overrun =>
+  new Overrun(
+    `it was stopped only after ${inWords(ms)}, because native code cannot be interrupted; ${nativeCure}`,
+    true,
+  )
+
+const notRun = ({ procedure }: Runnable): Overrun =>
+  new Overrun(`it was not run, because ${procedure} had exceeded its time limit in native code; ${nativeCure}`, false)
+
 /** Names what is put on probation if a run overruns. */
 export const culpritOf = ({ actor, payload }: Runnable): string =>
   payload === undefined ? actor : `#${ofText(JSON.stringify(payload))}`
@@ -121,6 +133,8 @@ export class Overruns {
   /** When the last of those ends; `undefined` once it has. */
   private quarantinesEndMs: number | undefined
   private readonly ofActors = new Recent<Probation>(maxOverruns)
+  /** Those among them whose stop has come late. */
+  private readonly unstoppable = new Recent<true>(maxOverruns)
   private readonly ofGroups = new Map<string, Probation>()
   /** For each procedure whose due rows have overrun, their sender; `undefined` unless all had the same. */
   private readonly soleSenders = new Map<string, string | undefined>()
@@ -160,6 +174,7 @@ export class Overruns {
     if (allowance !== undefined) return allowance === "full" ? limitMs : Math.min(limitMs, shortMs)
     if (this.ofGroups.size === 0) return limitMs
     if (this.lasts(this.ofActors.get(`${procedure} ${culpritOf(runnable)}`))) return Math.min(limitMs, shortMs)
+    if (this.costs.isUnstoppable(runnable)) return limitMs
     const soleSender = runnable.isDue ? this.soleSenders.get(procedure) : undefined
     if (soleSender !== undefined && soleSender !== runnable.sender) return limitMs
     const groups = [groupOf(runnable), groupOf({ ...runnable, isRetry: false })]
@@ -175,6 +190,21 @@ export class Overruns {
     const { ofActor, ofProcedure, ofRetries } = probationMs
     this.ofActors.set(name, this.after(this.ofActors.get(name), ofActor))
     this.ofGroups.set(group, this.after(this.ofGroups.get(group), run.isRetry ? ofRetries : ofProcedure))
+  }
+
+  /** Notes an overrun with a late stop. Returns false if its culprit is on probation for one already. */
+  noteUnstoppable(procedure: string, culprit: string): boolean {
+    const name = `${procedure} ${culprit}`
+    const isKnown = this.unstoppable.get(name) === true && this.lasts(this.ofActors.get(name))
+    this.unstoppable.set(name, true)
+    return !isKnown
+  }
+
+  /** Call it before a run in a turn of its own. Has it die at once if it may take only a short time, and would not stop then. */
+  screen(runnable: Runnable, nameOf: () => string): void {
+    if (this.unstoppable.isEmpty || this.byRecordMs(runnable) >= runnable.limitMs) return
+    if (this.unstoppable.get(`${runnable.procedure} ${culpritOf(runnable)}`) === undefined) return
+    if (this.defectOf(undefined, nameOf) === undefined) this.quarantine(nameOf(), notRun(runnable))
   }
 
   /** Has the run with this name die at once. */

@@ -37,6 +37,7 @@ export class ShortTries {
     if (costs.of(run) < slowMs || costs.isKnownSlow(run) || run.limitMs === Infinity || this.hasFailed(run)) {
       return false
     }
+    if (costs.isUnstoppable(run)) return false
     return run.isDue !== true || this.failedRowsLike(run).count < maxFailedRows
   }
 

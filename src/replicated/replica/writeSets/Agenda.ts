@@ -102,6 +102,8 @@ export class Agenda {
     if (stretch === undefined) return undefined
     this.latest = this.firstOf(stretch)
     this.endTurn()
+    const { row, runnable } = this.latest
+    this.turns.overruns.screen(runnable, () => this.nameOf(row))
     return this.isDue(this.latest) ? this.latest : undefined
   }
 

@@ -19,6 +19,7 @@ import type { LeaderEvaluator } from "../../machine/LeaderEvaluator.ts"
 import type { LongRun, WriteSet } from "../../machine/WriteSet.ts"
 import type { Core } from "../core.ts"
 import { outcomeOf, type RequestQueue, type Unanswered, unavailable, unknown } from "../RequestQueue.ts"
+import type { LateStops } from "../turns/LateStops.ts"
 import { nameOfRun } from "../turns/Overruns.ts"
 import { restMs, sliceMs } from "../turns/Turns.ts"
 import { Agendas, type AwaitedUntil } from "./Agendas.ts"
@@ -32,6 +33,7 @@ interface Dependencies extends
     "origin" | "log" | "submit" | "machine" | "backlogs" | "onDefect" | "timers" | "turns" | "fork" | "budget"
   > {
   readonly queue: RequestQueue
+  readonly lateStops: LateStops
   /** All slots below are installed. */
   readonly installedEnd: () => number
   /** Whether it has applied what was on its disk. */

@@ -22,6 +22,7 @@ import { contain } from "../Defects.ts"
 import { maxOverruns } from "../limits.ts"
 import { Recent } from "../Recent.ts"
 import { slowMs } from "../turns/Costs.ts"
+import type { LateStops } from "../turns/LateStops.ts"
 import { briefMs, culpritOf, defectAfter, lateMs, nameOfRun, overrun, reportOf } from "../turns/Overruns.ts"
 import { shortTryMs } from "../turns/ShortTries.ts"
 import { sliceMs } from "../turns/Turns.ts"
@@ -55,13 +56,13 @@ const nameOf = ({ actor, cohort, procedure }: Runnable): string => `${procedure}
 
 export class TimeLimits {
   hold: Hold | undefined
-  /** For the next write set. */
+  /** For the next write set. An overrun matters more than a run that has followed it. */
   private longRun: LongRun | undefined
   /** The runs that have needed more than a brief time. Quick runs of their actor may come between, and lower its cost. */
   private readonly knownLong = new Recent<true>(maxOverruns)
   /** The name of the latest run that has got one more try. */
   private excused: string | undefined
-  private readonly with: Pick<Core, "onDefect" | "timers" | "turns">
+  private readonly with: Pick<Core, "onDefect" | "timers" | "turns"> & { readonly lateStops: LateStops }
 
   constructor(dependencies: TimeLimits["with"]) {
     this.with = dependencies
@@ -110,9 +111,7 @@ export class TimeLimits {
     const evaluation = within === undefined ? exempt(run) : Option.getOrUndefined(withPromises(within, limitMs, run))
     if (evaluation === undefined) {
       evaluator.discard()
-      if (plan._tag === "Quick" || !this.isShortTry(plan.runnable)) return this.stopped(slice, limitMs)
-      this.with.turns.failedShortTry(plan.runnable)
-      return tryAgain
+      return this.stoppedLate(slice, limitMs) ?? this.stopped(slice, limitMs)
     }
     slice.end()
     if (evaluator.spoiled !== undefined) return this.blame(evaluator.spoiled.runs, evaluator.spoiled.defect)
@@ -125,7 +124,7 @@ export class TimeLimits {
     const hasExceeded = within !== undefined && last?.canWait && !this.isPlanned(last, plan) &&
       last.ms > last.runnable.limitMs
     if (hasExceeded && this.with.turns.isSlow(last.runnable)) return tryAgain
-    if (last !== undefined && last.ms >= longMs) this.longRun = reportOf(last.runnable, last.ms)
+    if (last !== undefined && last.ms >= longMs) this.longRun ??= reportOf(last.runnable, last.ms)
     return evaluation
   }
 
@@ -155,8 +154,22 @@ export class TimeLimits {
     else this.with.turns.giveWay("due")
   }
 
+  /** `undefined` unless the run that was under way has delayed its stop beyond its time. */
+  private stoppedLate({ elapsedMs, runs }: Slice, limitMs: number): Spoiled | undefined {
+    const last = runs.at(-1)
+    if (last === undefined) return undefined
+    const { afterMs, run, runnable } = last
+    const stop = { runnable, name: nameOfRun(run), limitMs: limitMs - afterMs, elapsedMs: elapsedMs - afterMs }
+    const defect = this.with.lateStops.judge(stop)
+    return defect && this.blame([run], defect)
+  }
+
   /** Finds more time for the run that was under way. If it has had its time already, it dies at its next try. */
   private stopped({ elapsedMs, plan, runs }: Slice, limitMs: number): Spoiled {
+    if (plan._tag !== "Quick" && this.isShortTry(plan.runnable)) {
+      this.with.turns.failedShortTry(plan.runnable)
+      return tryAgain
+    }
     const last = runs.at(-1)
     if (last === undefined) {
       return limitMs < unlimitedHoldMs ? this.need(unlimitedHoldMs) : this.blame([], overrun(unlimitedHoldMs))

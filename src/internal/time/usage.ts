@@ -1,6 +1,6 @@
 /**
- * Measures how fast a function under a time limit fills the heap. An endless loop that keeps what it allocates would end its
- * process long before its limit.
+ * Measures how much memory and processor time a stopped function has used. An endless loop that keeps what it allocates would end
+ * its process long before its limit.
  *
  * @module
  */
@@ -19,14 +19,21 @@ export const oldBytes = (): number =>
     0,
   )
 
+const processMs = (): number => {
+  const { system, user } = builtin("node:process").cpuUsage()
+  return (system + user) / 1000
+}
+
+let beforeMs = 0
 let beforeBytes = 0
 let lookedMs = -Infinity
 let stoppedMs = -Infinity
 
 /** Call it before a function begins. */
-export const markHeap = (nowMs: number): void => {
+export const markUsage = (nowMs: number): void => {
   if (nowMs < lookedMs + freshMs) return
   lookedMs = nowMs
+  beforeMs = processMs()
   beforeBytes = nowMs < stoppedMs + garbageMs ? Math.min(beforeBytes, oldBytes()) : oldBytes()
 }
 
@@ -37,3 +44,6 @@ export const heapGrowth = (): number => {
   const freeBytes = builtin("node:v8").getHeapStatistics().heap_size_limit - beforeBytes
   return Math.max(0, oldBytes() - beforeBytes) / freeBytes
 }
+
+/** About the processor time of the function that was just stopped. */
+export const processorMs = (): number => processMs() - beforeMs
