@@ -6,6 +6,7 @@
  */
 import { Context, type Option } from "effect"
 import { EventHeap } from "./EventHeap.ts"
+import { afterInput } from "./input.ts"
 import { afterMicrotasks, isolated } from "./microtasks.ts"
 import { within } from "./timeLimit.ts"
 import { heapGrowth, processorMs } from "./usage.ts"
@@ -28,6 +29,8 @@ export interface Timers {
   readonly soon?: (callback: () => void) => void
   /** Runs a task whose time limits may cover promises: see `microtasks.ts`. Virtual timers lack it. */
   readonly isolated?: (task: () => void) => void
+  /** Runs a task once the sockets have been read: see `input.ts`. Virtual timers lack it. */
+  readonly afterInput?: (task: () => void) => void
 }
 
 /** `setTimeout` treats a longer delay as 0. */
@@ -77,6 +80,7 @@ const make = (): Timers => {
     processorMs,
     soon: afterMicrotasks,
     isolated,
+    afterInput,
     after: (delayMs, callback) => {
       // NaN has no place in the order of the heap, and would block all other timers.
       if (Number.isNaN(delayMs)) throw new RangeError("a timer's delay is NaN ms; pass a number from 0 up")

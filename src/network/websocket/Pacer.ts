@@ -8,6 +8,7 @@
  */
 import { Scheduler } from "effect"
 import { builtin } from "../../internal/builtin.ts"
+import { noteInput } from "../../internal/time/input.ts"
 import { afterMicrotasks } from "../../internal/time/microtasks.ts"
 
 /** Runs a task later, and returns a function that cancels it. */
@@ -52,6 +53,7 @@ export class Pacer {
 
   /** Call it for each incoming frame. */
   noteFrame(): void {
+    noteInput()
     const isAlone = this.score >= enoughScore && this.waiting === 0 && ++this.received % framesPerProbe !== 0
     this.skips = isAlone ? skipsPerFrame : 0
     if (!isAlone) this.waiting++

@@ -11,6 +11,7 @@ import { Clock, Effect, type Scope } from "effect"
 import type { WebSocket } from "ws"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { Timers } from "../../internal/time/Timers.ts"
+import { noteInput } from "../../internal/time/input.ts"
 import type { Connection } from "../../network/websocket/Connection.ts"
 import * as Port from "../../network/websocket/port.ts"
 import { tlsProblemOf } from "../../network/websocket/tls.ts"
@@ -124,6 +125,7 @@ export const listen: (
     })
     server.on("request", (incoming, outgoing) => {
       setHeaders(outgoing, commonHeaders())
+      noteInput()
       connections.request(incoming, outgoing)
     })
     server.on("upgrade", (request, socket: Socket, head) => {

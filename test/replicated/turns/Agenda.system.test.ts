@@ -251,3 +251,10 @@ it.effect("the log names the procedure of a row that was stopped", () =>
     )
     expect(lines.filter((line) => line.includes("defect"))).toEqual([expect.stringContaining("House.Long")])
   }))
+
+it.effect("an endless row gets its time limit once, although a long row follows it under the same hold", () =>
+  Effect.gen(function* () {
+    const chores = [chore("bad", "endless", -1), ...many(10, (at) => chore("slow", `${at}`, 300))]
+    const { ofCalls } = yield* beside(chores, 20_000)
+    expect(ofCalls.filter((ms) => ms > 2000)).toHaveLength(1)
+  }).pipe(on(serviceOf(ReplicatedService.inTurns(handle, { ownersOf: (key) => [String(Object(key)[0])] })))))
