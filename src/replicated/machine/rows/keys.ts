@@ -18,11 +18,20 @@ const sign = 0x80000000
 
 const hex = (number: number, digits: number): string => (number >>> 0).toString(16).padStart(digits, "0")
 
+/** `toString(16)` is slow for numbers of 32 bits, and each key with a number needs two. */
+const hexOfByte = Arr.makeBy(256, (byte) => hex(byte, 2))
+
 const ofNumber = (number: number): string => {
   // Adding 0 turns -0 into 0.
   bits.setFloat64(0, number + 0)
   const flipped = number < 0 ? -1 : 0
-  return (hex(bits.getInt32(0) ^ (flipped | sign), 8) + hex(bits.getInt32(4) ^ flipped, 8)).replace(/0+$/, "")
+  bits.setInt32(0, bits.getInt32(0) ^ (flipped | sign))
+  bits.setInt32(4, bits.getInt32(4) ^ flipped)
+  let last = 7
+  while (last > 0 && bits.getUint8(last) === 0) last--
+  let text = ""
+  for (let at = 0; at <= last; at++) text += hexOfByte[bits.getUint8(at)]
+  return bits.getUint8(last) % 16 === 0 ? text.slice(0, -1) : text
 }
 
 const toNumber = (text: string): number => {
