@@ -39,6 +39,8 @@ const missing = (name: string): object =>
       },
   })
 
+const loaded: Partial<Record<keyof Modules, object>> = {}
+
 /** A module of Node. In a browser, its functions throw. */
 export const builtin = <Name extends keyof Modules>(name: Name): Modules[Name] =>
-  (process?.getBuiltinModule?.(name) ?? missing(name)) as Modules[Name]
+  (loaded[name] ??= process?.getBuiltinModule?.(name) ?? missing(name)) as Modules[Name]

@@ -57,11 +57,15 @@ const keepLoopsStoppable = "--no-turboshaft-loop-unrolling"
 const unstoppable = "Deno cannot stop every endless loop in a handler, so one could freeze this node; " +
   `start it with DENO_V8_FLAGS=${keepLoopsStoppable}`
 
-/** What is wrong with the way in which this process was started, if it is to be a node. */
-export const startWarnings = (): ReadonlyArray<string> => {
-  const hasFlag = [process.env.DENO_V8_FLAGS, ...commandLine()].some((flags) => flags?.includes(keepLoopsStoppable))
-  return hasFlag || process.versions.deno === undefined ? [] : [unstoppable]
+/** Whether this process was started with a flag of V8. */
+export const hasV8Flag = (name: string): boolean => {
+  const places = process.versions.deno === undefined ? process.execArgv : [process.env.DENO_V8_FLAGS, ...commandLine()]
+  return places.some((flags) => flags?.includes(name))
 }
+
+/** What is wrong with the way in which this process was started, if it is to be a node. */
+export const startWarnings = (): ReadonlyArray<string> =>
+  process.versions.deno === undefined || hasV8Flag(keepLoopsStoppable) ? [] : [unstoppable]
 
 const v8Flags = [
   // Under load, the young heap would grow to twice this size, and the old one to four times its live data.
