@@ -7,6 +7,7 @@
 import { type Schema, SchemaAST } from "effect"
 import { memoize } from "effect/Function"
 import { nestsAtMost } from "../../model/Json.ts"
+import { isAnyJson, nameOf } from "../../model/storable/collections.ts"
 import { NotStorable } from "../../model/storable/freeze.ts"
 import { definitionOf } from "../../model/table/Definition.ts"
 import { Rows, type Stored } from "../../model/table/Rows.ts"
@@ -20,7 +21,7 @@ const tooDeep = `nests deeper than ${maxStoredDepth} levels; make it flatter, or
 
 const isOpenEnded = (ast: SchemaAST.AST): boolean =>
   ["Suspend", "Any", "Unknown", "ObjectKeyword"].includes(ast._tag) ||
-  (SchemaAST.isDeclaration(ast) && ast.typeParameters.length === 0) ||
+  (SchemaAST.isDeclaration(ast) && definitionOf(ast) === undefined && (nameOf(ast) === undefined || isAnyJson(ast))) ||
   (SchemaAST.isObjects(ast) && ast.propertySignatures.length + ast.indexSignatures.length === 0)
 
 /** Whether a Schema sets no bound. The values of all others need no check. */
@@ -67,9 +68,12 @@ export const changesNestAtMost = (
   return allFit
 }
 
+const needsCheck = (ast: SchemaAST.AST, scope: Scope): boolean =>
+  scope === "row" ? mayNestDeeply(ast) : reachableFrom(ast).some(isOpenEnded)
+
 /** Refuses what a leader's handlers nest too deeply. Data from older versions still loads and migrates. */
 export const withBoundedDepth = (codec: Codec, ast: SchemaAST.AST, scope: Scope): Codec =>
-  !mayNestDeeply(ast) ? codec : {
+  !needsCheck(ast, scope) ? codec : {
     isMutable: codec.isMutable,
     store: (value, last, context) => {
       const stored = codec.store(value, last, context)

@@ -203,7 +203,7 @@ export class ClientConnection implements Connection {
     const located = machine.find(request.service, request.procedure)
     const checks = typeof located === "string" ? undefined : payloadChecksOf(located.procedure, timers, hostClock)
     if (checks === undefined || !nestsAtMost(request.payload, maxDepth)) {
-      return this.take(request, checkPayload(machine, request), requester, guard)
+      return this.take(request, checkPayload(machine, request, located), requester, guard)
     }
     checks.submit({
       payload: request.payload,

@@ -64,10 +64,10 @@ export const decodePayload = (procedure: Procedure, payload: Schema.Json): Exit.
 export const checkPayload = (
   machine: StateMachine,
   request: Enlisted | messages.Query,
+  located: Located | string = machine.find(request.service, request.procedure),
 ): Checked => {
   const { payload, procedure, service } = request
   const isQuery = request._tag === "Query"
-  const located = machine.find(service, procedure)
   if (typeof located === "string") {
     return { problem: !machine.isStored && isOfOperator(request) ? noOperator : located }
   }

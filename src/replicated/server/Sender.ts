@@ -8,6 +8,7 @@
  */
 import { Buffer } from "node:buffer"
 import type { Update } from "../../internal/bindMetric.ts"
+import { restsOf } from "../../internal/time/rest.ts"
 import type { Timers } from "../../internal/time/Timers.ts"
 import type { SharedRoom } from "../replica/SharedRoom.ts"
 import { Outbox } from "../wire/frames.ts"
@@ -74,7 +75,7 @@ export class Sender {
 
   private beginPause(): Pause {
     const waiting: Pause["waiting"] = []
-    const cancel = this.with.timers.after(pauseMs, () => {
+    const cancel = restsOf(this.with.timers)(pauseMs, () => {
       this.pause = undefined
       for (const response of waiting) this.sendNow(...response)
     })

@@ -22,6 +22,12 @@ const surprise = 3
 /** After a slow run, an actor needs up to ten quick ones to count as quick again. */
 const fading = { from: 16 * slowMs, by: 3 / 4 }
 
+/**
+ * The cost of a busy, light actor rises only in steps. One longer run is usually a garbage collection, and taking that for the
+ * cost would leave the next batches nearly empty.
+ */
+const nextAtMost = (lastMs: number): number => 2 * lastMs + lightMs / 16
+
 /** How many slow actors and bursts are remembered per procedure, and at least how many quick actors. */
 const maxRemembered = 1024
 
@@ -154,7 +160,7 @@ class OfProcedure {
     }
     if (!this.slowActors.isEmpty) this.slowActors.delete(actor)
     const quick = this.quickOf(actor) ?? { ms, runs: 0 }
-    quick.ms = ms
+    quick.ms = quick.runs >= calmRuns && quick.ms < lightMs ? Math.min(ms, nextAtMost(quick.ms)) : ms
     quick.runs++
     if (this.quick.set(actor, quick).size < maxRemembered) return
     this.earlier = this.quick

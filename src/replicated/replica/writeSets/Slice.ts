@@ -50,6 +50,9 @@ interface Dependencies {
 /** A run that adds so much to the log counts as slow, however quick its handler is. */
 const slowLength = 2 ** 19
 
+/** Calls without a time limit are sure to be quick. Their batch is nearly done after a slice, and a second one would cost more. */
+const quickSliceMs = 2 * batchSliceMs
+
 export class Slice implements Pace {
   readonly plan: Plan
   readonly draft: Draft
@@ -125,7 +128,8 @@ export class Slice implements Pace {
     const { draft: { batch, requests }, with: { agendas, prefetcher } } = this
     const request = this.request = requests[index] ?? violated("a batch has more entries than requests")
     this.lap("calls")
-    if ((index > 0 && this.usedMs.calls >= batchSliceMs) || agendas.holdUp(request.entry)) return false
+    const limitMs = request.runnable.limitMs === Infinity ? quickSliceMs : batchSliceMs
+    if ((index > 0 && this.usedMs.calls >= limitMs) || agendas.holdUp(request.entry)) return false
     // Whoever has waited for a slow run must not wait for a second one.
     if (this.hadSlowRun && (index > 0 || this.runs.at(-1)?.canWait === true)) return false
     prefetcher?.before(batch.entries, index)
