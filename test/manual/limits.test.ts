@@ -118,7 +118,7 @@ const inCode = {
   "the last error of a job": [maxErrorLength],
   "the lease of an attempt": [jobs.leaseMs],
   "lost attempts": [jobs.maxLosses, jobs.maxSharedLosses],
-  "waiting messages between two actors, or jobs with one `orderBy`": [maxLaneLength],
+  "undelayed messages between two actors, or jobs with one `orderBy`": [maxLaneLength],
   "the common room of a type of actor": [knobs.outboxWeight],
   "all that one run of a handler sends": [maxRunWeight],
   "lease of a process": [groups.minLeaseMs, groups.maxLeaseMs],

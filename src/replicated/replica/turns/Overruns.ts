@@ -92,7 +92,7 @@ const nativeCure = "move that work into a job, or give the procedure a longer Ti
 /** The defect of a handler that has exceeded its time limit, and could not be stopped then. */
 export const nativeOverrun = (ms: number): Overrun =>
   new Overrun(
-    `it was stopped only after ${inWords(ms)}, because native code cannot be interrupted; ${nativeCure}`,
+    `it was stopped after ${inWords(ms)}, because native code cannot be interrupted sooner; ${nativeCure}`,
     true,
   )
 
