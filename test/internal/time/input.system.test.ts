@@ -1,10 +1,17 @@
 import { once } from "node:events"
 import { type AddressInfo, connect, createServer } from "node:net"
+import { setImmediate } from "node:timers"
 import { Effect } from "effect"
 import { expect, it, onTestFinished } from "vitest"
 import { rest } from "../../../src/internal/time/rest.ts"
 
-it("sockets are read every few slices, although each task works while the others rest", async () => {
+const work = (ms: number) => {
+  for (const endMs = performance.now() + ms; performance.now() < endMs;);
+}
+
+const stayBusy = (turns: number): unknown => turns > 0 && setImmediate(() => (work(1), stayBusy(turns - 1)))
+
+it("sockets are read every few slices, although other work fills each pause", async () => {
   const server = createServer().listen(0, "127.0.0.1")
   await once(server, "listening")
   const near = connect((server.address() as AddressInfo).port, "127.0.0.1").setNoDelay()
@@ -14,9 +21,9 @@ it("sockets are read every few slices, although each task works while the others
   far.on("data", () => reads++)
   const slice = Effect.sync(() => {
     near.write("x")
-    for (const endMs = performance.now() + 10; performance.now() < endMs;);
+    work(16)
+    stayBusy(4)
   })
-  const task = Effect.replicateEffect(Effect.all([rest, Effect.yieldNow, slice]), 30)
-  await Effect.runPromise(Effect.all([task, Effect.andThen(Effect.yieldNow, task), task], { concurrency: 3 }))
-  expect(reads).toBeGreaterThanOrEqual(12)
+  await Effect.runPromise(Effect.replicateEffect(Effect.all([rest, Effect.yieldNow, slice]), 30))
+  expect(reads).toBeGreaterThanOrEqual(8)
 })

@@ -74,7 +74,7 @@ describe("A read that is stopped", () => {
       return Option.none()
     }
     const client = yield* scriptedOn(log, { services: [Quick] }).pipe(
-      Effect.updateService(Timers, (timers): Timers => ({ ...timers, within })),
+      Effect.updateService(Timers, (timers): Timers => ({ ...timers, within, processorMs: () => 0 })),
       Effect.updateService(Clock.Clock, (clock) => ({
         ...clock,
         monotonicTimeNanosUnsafe: () => clock.monotonicTimeNanosUnsafe() + BigInt(passedMs * 1e6),

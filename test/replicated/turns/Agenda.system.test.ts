@@ -254,7 +254,14 @@ it.effect("the log names the procedure of a row that was stopped", () =>
 
 it.effect("an endless row gets its time limit once, although a long row follows it under the same hold", () =>
   Effect.gen(function* () {
-    const chores = [chore("bad", "endless", -1), ...many(10, (at) => chore("slow", `${at}`, 300))]
-    const { ofCalls } = yield* beside(chores, 20_000)
+    // The second "twice" dies, and so the endless row is looked at again soon.
+    const chores = [
+      chore("bad", "endless", -1),
+      chore("a", "twice", 0),
+      chore("b", "twice", 0),
+      ...many(10, (at) => chore("slow", `${at}`, 300)),
+    ]
+    yield* (yield* Plain.client).Add({ chores })
+    const { ofCalls } = yield* waitsFor(20_000)
     expect(ofCalls.filter((ms) => ms > 2000)).toHaveLength(1)
   }).pipe(on(serviceOf(ReplicatedService.inTurns(handle, { ownersOf: (key) => [String(Object(key)[0])] })))))

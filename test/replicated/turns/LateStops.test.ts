@@ -5,6 +5,8 @@ import { Rpc, RpcGroup } from "effect/rpc"
 import { Actor, ReadOnly } from "@synod/synod"
 import { busyFor, TestCluster } from "@synod/synod/testing"
 import { contractOf } from "../../../src/actors/admin.ts"
+import { LateStops } from "../../../src/replicated/replica/turns/LateStops.ts"
+import { Turns } from "../../../src/replicated/replica/turns/Turns.ts"
 
 const payload = { ms: Schema.Int }
 const User = Actor.make("User", {
@@ -81,3 +83,11 @@ it.effect.each(cases)(
       expect(yield* at("c").Count()).toBe(way === "Verify" ? 0 : 1)
     }).pipe(onCluster(seed)),
 )
+
+it("a stall without processor time counts against a run only if it meets the same run twice", () => {
+  const turns = new Turns({ after: () => () => {}, nowMs: () => 0 })
+  const stops = new LateStops({ turns, timers: { processorMs: () => 1 }, machine: { isStored: false } } as never)
+  const runnable = { procedure: "User.Hash", actor: "busy", limitMs: 5000 }
+  const isBlamed = (name: string) => stops.judge({ runnable, name, limitMs: 250, elapsedMs: 6000 }) !== undefined
+  expect(["call 1", "call 2", "call 2"].map(isBlamed)).toEqual([false, false, true])
+})

@@ -73,11 +73,14 @@ export class LateStops {
   }
 
   /** The whole process may have been paused. So time without the processor counts only if it happens to the same run again. */
-  private ownMsOf({ elapsedMs, limitMs, runnable }: Stop): number {
-    const usedMs = this.with.timers.processorMs?.() ?? elapsedMs
-    const name = `${runnable.procedure} ${culpritOf(runnable)}`
-    if (2 * (usedMs - limitMs) >= elapsedMs - limitMs || this.doubtful.get(name)) return elapsedMs
-    this.doubtful.set(name, true)
+  private ownMsOf({ elapsedMs, limitMs, name, runnable }: Stop): number {
+    const { timers, turns: { costs } } = this.with
+    const usedMs = timers.processorMs?.() ?? elapsedMs
+    const key = name ?? runnable.actor
+    // All reads of one actor have the same key, so none of them may have ended in between.
+    const isAgain = this.doubtful.get(key) === true && (name !== undefined || costs.wasStoppedAfter(runnable) > 0)
+    if (isAgain || 2 * (usedMs - limitMs) >= elapsedMs - limitMs) return elapsedMs
+    this.doubtful.set(key, true)
     return Math.min(usedMs, elapsedMs)
   }
 }
