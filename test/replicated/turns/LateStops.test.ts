@@ -20,7 +20,11 @@ const User = Actor.make("User", {
 })
 
 let runs = 0
-const hash = ({ ms }: { ms: number }) => Effect.sync(() => ms > 0 ? (runs++, busyFor(ms, { native: true })) : undefined)
+const hash = ({ ms }: { ms: number }) =>
+  Effect.sync(() => {
+    if (ms < 0) busyFor(Infinity)
+    if (ms > 0) runs++, busyFor(ms, { native: true })
+  })
 
 const server = Actor.implement(User, {
   state: Schema.Int,
@@ -91,3 +95,11 @@ it("a stall without processor time counts against a run only if it meets the sam
   const isBlamed = (name: string) => stops.judge({ runnable, name, limitMs: 250, elapsedMs: 6000 }) !== undefined
   expect(["call 1", "call 2", "call 2"].map(isBlamed)).toEqual([false, false, true])
 })
+
+it.effect("after a late stop, endless runs of many actors still cost the time limit only twice", () =>
+  Effect.gen(function* () {
+    const at = yield* User.client
+    yield* at("first").Hash({ ms: 1500 })
+    const [took] = yield* Effect.timed(Effect.forEach("abcdef", (key) => Effect.exit(at(key).Hash({ ms: -1 }))))
+    expect(Duration.toSeconds(took)).toBeLessThan(15)
+  }).pipe(onCluster(1)))

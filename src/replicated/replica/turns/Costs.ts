@@ -205,8 +205,8 @@ export class Costs {
     return known !== undefined && known.unstoppableRuns > 0
   }
 
-  noteUnstoppable(procedure: string): void {
-    this.changing(procedure).unstoppableRuns = calmRuns
+  noteStop(procedure: string, when: "late" | "in time"): void {
+    this.changing(procedure).unstoppableRuns = when === "late" ? calmRuns : 0
   }
 
   /** Whether the latest messages of its sender were slow. */

@@ -69,7 +69,7 @@ export class LateStops {
     // Several nodes may report the same run.
     if (run.culprit !== undefined && !overruns.noteUnstoppable(run.procedure, run.culprit)) return
     this.with.turns.hear(run)
-    costs.noteUnstoppable(run.procedure)
+    costs.noteStop(run.procedure, "late")
   }
 
   /** The whole process may have been paused. So time without the processor counts only if it happens to the same run again. */

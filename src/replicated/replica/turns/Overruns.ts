@@ -87,17 +87,20 @@ const tooGreedy = (ms: number): Overrun =>
     true,
   )
 
-const nativeCure = "move that work into a job, or give the procedure a longer TimeLimit"
+const nativeCure = "look for an endless loop, and move long calls of native code into a job"
 
 /** The defect of a handler that has exceeded its time limit, and could not be stopped then. */
 export const nativeOverrun = (ms: number): Overrun =>
   new Overrun(
-    `it was stopped after ${inWords(ms)}, because native code cannot be interrupted sooner; ${nativeCure}`,
+    `it was stopped after ${inWords(ms)}, and could not be interrupted sooner; ${nativeCure}`,
     true,
   )
 
 const notRun = ({ procedure }: Runnable): Overrun =>
-  new Overrun(`it was not run, because ${procedure} had exceeded its time limit in native code; ${nativeCure}`, false)
+  new Overrun(
+    `it was not run, because ${procedure} had exceeded its time limit, and could not be interrupted; ${nativeCure}`,
+    false,
+  )
 
 /** Names what is put on probation if a run overruns. */
 export const culpritOf = ({ actor, payload }: Runnable): string =>
@@ -187,6 +190,8 @@ export class Overruns {
     const name = `${run.procedure} ${culprit}`
     const group = groupOf(run)
     if (run.isDue) this.noteSender(run)
+    // `LateStops` says so afterwards if it was not.
+    this.costs.noteStop(run.procedure, "in time")
     const { ofActor, ofProcedure, ofRetries } = probationMs
     this.ofActors.set(name, this.after(this.ofActors.get(name), ofActor))
     this.ofGroups.set(group, this.after(this.ofGroups.get(group), run.isRetry ? ofRetries : ofProcedure))
