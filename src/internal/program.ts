@@ -51,11 +51,16 @@ export const ownArguments = (): ReadonlyArray<string> => {
   return [first, ...mayAdd ? keepsPackages : [], ...rest]
 }
 
-/** See `time/watchdog.ts`. */
-const keepLoopsStoppable = "--no-turboshaft-loop-unrolling"
+const keepLoopsStoppable = [
+  // See `time/watchdog.ts`.
+  "--no-turboshaft-loop-unrolling",
+  // A stopped loop leaves its function due for optimisation. Its next run starts that, and then checks for a stop only after a
+  // billion bytes of bytecode. With this flag the loop has optimised code of its own by then, which checks in every round.
+  "--always-osr-from-maglev",
+]
 
 const unstoppable = "Deno cannot stop every endless loop in a handler, so one could freeze this node; " +
-  `start it with DENO_V8_FLAGS=${keepLoopsStoppable}`
+  `start it with DENO_V8_FLAGS=${keepLoopsStoppable.join()}`
 
 /** Whether this process was started with a flag of V8. */
 export const hasV8Flag = (name: string): boolean => {
@@ -65,13 +70,13 @@ export const hasV8Flag = (name: string): boolean => {
 
 /** What is wrong with the way in which this process was started, if it is to be a node. */
 export const startWarnings = (): ReadonlyArray<string> =>
-  process.versions.deno === undefined || hasV8Flag(keepLoopsStoppable) ? [] : [unstoppable]
+  process.versions.deno === undefined || keepLoopsStoppable.every(hasV8Flag) ? [] : [unstoppable]
 
 const v8Flags = [
   // Under load, the young heap would grow to twice this size, and the old one to four times its live data.
   "--max-semi-space-size=16",
   "--heap-growing-percent=50",
-  keepLoopsStoppable,
+  ...keepLoopsStoppable,
 ].join()
 
 /**

@@ -228,6 +228,9 @@ export const retryAll = Effect.fnUntraced(function* (type: string) {
   const retried = counts.reduce((sum, count) => sum + count.retried, 0)
   const aside = counts.reduce((sum, count) => sum + count.aside, 0)
   if (types.length > 0) yield* print({ retried }, `${counted(retried, "message")} tried again`)
+  if (types.length > 0 && retried + aside === 0) {
+    yield* printError("--type names the sender of a message, not its receiver.")
+  }
   if (aside > 0) yield* printError(`The nodes cannot read ${counted(aside, "message")}; see "synod messages list".`)
   if (lack !== undefined) return yield* Effect.fail(lack)
 })

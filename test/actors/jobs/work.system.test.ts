@@ -80,7 +80,7 @@ it("a node without workers says so, and synod work takes its jobs, and gives the
   expect(node.lines.join("\n")).not.toMatch(/attempt \d/)
 })
 
-it.for(["--expose-gc", "--no-turboshaft-loop-unrolling"])(
+it.for(["--expose-gc", "--no-turboshaft-loop-unrolling,--always-osr-from-maglev"])(
   "with V8 flags %j, a node warns only if it cannot stop every loop",
   async (flags) => {
     const { node } = await startNode({ DENO_V8_FLAGS: flags })
