@@ -62,11 +62,8 @@ const keepLoopsStoppable = [
 const unstoppable = "Deno cannot stop every endless loop in a handler, so one could freeze this node; " +
   `start it with DENO_V8_FLAGS=${keepLoopsStoppable.join()}`
 
-/** Whether this process was started with a flag of V8. */
-export const hasV8Flag = (name: string): boolean => {
-  const places = process.versions.deno === undefined ? process.execArgv : [process.env.DENO_V8_FLAGS, ...commandLine()]
-  return places.some((flags) => flags?.includes(name))
-}
+const hasV8Flag = (name: string): boolean =>
+  [process.env.DENO_V8_FLAGS, ...commandLine()].some((flags) => flags?.includes(name))
 
 /** What is wrong with the way in which this process was started, if it is to be a node. */
 export const startWarnings = (): ReadonlyArray<string> =>

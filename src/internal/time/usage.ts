@@ -19,6 +19,14 @@ export const oldBytes = (): number =>
     0,
   )
 
+/** Whether V8 was told how far a heap may grow between two collections. It asks for no permission to find out. */
+export const limitsHeapGrowth = (): boolean => {
+  const { env, execArgv } = builtin("node:process")
+  const access = Reflect.get(Object(globalThis), "Deno")?.permissions.querySync({ name: "env" })
+  const flags = access?.state === "granted" && !access.partial ? [env.DENO_V8_FLAGS] : execArgv
+  return flags.some((text) => text?.includes("--heap-growing-percent"))
+}
+
 const processMs = (): number => {
   const { system, user } = builtin("node:process").cpuUsage()
   return (system + user) / 1000

@@ -177,8 +177,8 @@ export class Parts {
     })
     const lateStops = new LateStops(core)
     const leader = this.leader = new Leader({
-      lateStops,
       ...core,
+      lateStops,
       queue,
       installedEnd,
       hasReplayed: () => this.applier.hasReplayed,
@@ -208,16 +208,8 @@ export class Parts {
     const onNotice = (notice: Notice) =>
       this.applier.hasReplayed && (notice._tag === "Late" ? lateStops : longReads).hear(notice)
     const events = { onInstalled, onAnswered, onNotice }
-    const engine = this.engine = prepared.engine({
-      ...core,
-      ...events,
-      queue,
-      leader,
-      compactor,
-      rows,
-      rules,
-      commonServices,
-    })
+    const parts = { queue, leader, compactor, rows, rules, commonServices }
+    const engine = this.engine = prepared.engine({ ...core, ...events, ...parts })
     this.applier = new Applier({ ...core, engine, checkpoints, compactor, rows, onProgress, onRestored })
   }
 

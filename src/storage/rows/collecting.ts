@@ -6,8 +6,7 @@
  * @module
  */
 import { clearInterval, setInterval } from "node:timers"
-import { hasV8Flag } from "../../internal/program.ts"
-import { oldBytes } from "../../internal/time/usage.ts"
+import { limitsHeapGrowth, oldBytes } from "../../internal/time/usage.ts"
 
 const checkMs = 250
 
@@ -57,7 +56,7 @@ const watchCollections = (): () => boolean => {
 /** Has garbage collected sooner, until the result is called. */
 export const collectSooner = (hasStore: () => boolean): () => void => {
   // Then V8 collects soon enough, and a claim while it marks would make it finish in one long pause.
-  if (hasV8Flag("--heap-growing-percent")) return () => {}
+  if (limitsHeapGrowth()) return () => {}
   const [next, wasCollected] = [claims(), watchCollections()]
   const timer = setInterval(() => claim(next(oldBytes(), hasStore(), wasCollected())), checkMs).unref()
   return () => clearInterval(timer)

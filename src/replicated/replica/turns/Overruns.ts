@@ -87,7 +87,8 @@ const tooGreedy = (ms: number): Overrun =>
     true,
   )
 
-const nativeCure = "look for an endless loop, and move long calls of native code into a job"
+const nativeCure =
+  "look for an endless loop, move long calls of native code into a job, or give the procedure a longer TimeLimit"
 
 /** The defect of a handler that has exceeded its time limit, and could not be stopped then. */
 export const nativeOverrun = (ms: number): Overrun =>
