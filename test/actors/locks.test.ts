@@ -109,3 +109,19 @@ for (const commits of [true, false]) {
     expect(yield* Effect.forEach([hall, other], (key) => run(count, key))).toEqual([commits ? 1 : 200, 1])
   })
 }
+
+for (const [kind, lockMs] of [["message", 2000], ["message", 9000], ["call", 2000]] as const) {
+  let runs = 0
+  const slow = inbox((text) => Effect.sync(() => void (text === "slow" && (busyFor(3000), runs++))))
+  inCluster(`a long ${kind} that meets a lock of ${lockMs} ms runs twice, and others go on in between`, function* () {
+    runs = 0
+    yield* lock("bad", lockMs)
+    if (kind === "message") yield* send("slow", "bad")
+    else yield* Effect.forkChild((yield* Inbox.client)("bad").Put({ text: "slow" }))
+    const put = Effect.delay(Effect.timed((yield* Inbox.client)("ann").Put({ text: "" })), 200)
+    const waits = (yield* Effect.replicateEffect(put, 50)).map(([took]) => Duration.toMillis(took))
+    expect(Math.max(...waits)).toBeLessThan(3600)
+    expect(yield* textsOf("bad")).toEqual(["locked", "slow"])
+    expect(runs).toBe(2)
+  }, { services: [room(), slow], timeLimits: true })
+}

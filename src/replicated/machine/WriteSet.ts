@@ -65,6 +65,8 @@ export const LongRun = Schema.Struct({
   ms: Schema.Natural,
   /** Present if it has exceeded its time limit; see `replica/turns/Overruns.ts`. */
   culprit: Schema.optionalKey(Schema.String),
+  /** Names its due row, if that was skipped; see `replica/turns/FutileRuns.ts`. */
+  skipped: Schema.optionalKey(Schema.String),
 })
 export type LongRun = typeof LongRun.Type
 

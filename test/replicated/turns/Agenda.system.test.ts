@@ -265,3 +265,17 @@ it.effect("an endless row gets its time limit once, although a long row follows 
     const { ofCalls } = yield* waitsFor(20_000)
     expect(ofCalls.filter((ms) => ms > 2000)).toHaveLength(1)
   }).pipe(on(serviceOf(ReplicatedService.inTurns(handle, { ownersOf: (key) => [String(Object(key)[0])] })))))
+
+it.effect("a long row that dies keeps its pause, although each try costs its node the lead", () => {
+  let tries = 0
+  const dying = ReplicatedService.inTurns(function* (state: State, row: Chore) {
+    const outcome = yield* handle(state, row)
+    if (row.owner === "bad") throw new Error(`try ${++tries}`)
+    return outcome
+  }, { ownersOf: (key) => [String(Object(key)[0])] })
+  return Effect.gen(function* () {
+    const { ofRows } = yield* beside([chore("bad", "dies", 2000)], 19_000)
+    expect(tries).toBe(3)
+    expect(Math.max(...ofRows)).toBeLessThan(2500)
+  }).pipe(on(serviceOf(dying)))
+})

@@ -16,6 +16,7 @@ import type { Runnable } from "../../machine/Runnable.ts"
 import type { LongRun } from "../../machine/WriteSet.ts"
 import { Costs, type Named, slowMs } from "./Costs.ts"
 import { FairQueue } from "./FairQueue.ts"
+import { FutileRuns } from "./FutileRuns.ts"
 import { briefMs, Overruns } from "./Overruns.ts"
 import { ShortTries, shortTryMs } from "./ShortTries.ts"
 import { SlowLanes } from "./SlowLanes.ts"
@@ -114,6 +115,7 @@ class Account {
 export class Turns {
   readonly costs: Costs = new Costs()
   readonly shortTries: ShortTries = new ShortTries(this.costs, () => this.nowMs())
+  readonly futileRuns: FutileRuns = new FutileRuns(() => this.nowMs())
   readonly overruns: Overruns
   /** The clock of its timers. */
   readonly nowMs: () => number
@@ -236,6 +238,7 @@ export class Turns {
   hear(run: LongRun): void {
     this.ran(run, run.ms, run.culprit === undefined)
     if (run.culprit !== undefined) this.overruns.add(run, run.culprit)
+    if (run.skipped !== undefined) this.futileRuns.note(run.skipped)
     if (run.ms >= deposingMs) this.wait(this.accounts.due, 2 * maxGivingWayMs)
   }
 

@@ -62,6 +62,8 @@ export class Agenda {
   private latest: Stretch | undefined
   private turn: Turn | undefined
   private skipped = new SkippedRows<Stretch>()
+  /** The long rows that an earlier evaluator has skipped, by name. */
+  private readonly paused: Set<string>
   private readonly counts = new Map<string, number>()
   /** They wait here until the time limit of the batch is over. */
   private readonly tickets: Array<Ticket> = []
@@ -73,6 +75,7 @@ export class Agenda {
     this.service = service
     this.evaluator = evaluator
     this.turns = turns
+    this.paused = turns.futileRuns.paused
     this.waiting = new Backlog({
       turns: { costs: turns.costs, awaitTurn: (ticket) => this.tickets.push(ticket), endTurn: () => turns.endTurn() },
       laneOf: ({ lane }) => lane,
@@ -96,13 +99,17 @@ export class Agenda {
     return this.waiting.slow
   }
 
-  /** Takes that row, unless it has gone meanwhile. Call it outside the time limit. */
+  /** Takes that row, unless it has gone meanwhile, or must still pause. Call it outside the time limit. */
   takeSlow(): Chosen | undefined {
     const stretch = this.waiting.takeSlow()
     if (stretch === undefined) return undefined
     this.latest = this.firstOf(stretch)
     this.endTurn()
     const { row, runnable } = this.latest
+    if (this.paused.delete(this.nameOf(row)) && this.mayHideRows) {
+      this.skipped.add(this.latest, undefined)
+      return this.latest = undefined
+    }
     this.turns.overruns.screen(runnable, () => this.nameOf(row))
     return this.isDue(this.latest) ? this.latest : undefined
   }
@@ -141,6 +148,16 @@ export class Agenda {
     if (free.length === 0) return false
     this.endTurn()
     this.waiting.unshift(free)
+    return true
+  }
+
+  /** Whether a row whose locks are free again waits for a turn, because others have only just waited for its last run. */
+  defers(row: DueRow): boolean {
+    const name = this.nameOf(row)
+    if (!this.turns.futileRuns.givesWay(name)) return false
+    this.paused.delete(name)
+    this.endTurn()
+    this.waiting.unshift(this.skipped.take((blocker) => blocker === undefined))
     return true
   }
 

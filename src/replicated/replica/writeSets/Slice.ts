@@ -144,7 +144,8 @@ export class Slice implements Pace {
 
   resumesRow(service: ServiceInstance, row: DueRow): boolean {
     const agenda = this.with.agendas.of(service)
-    if (!agenda.isDue({ row }) || !this.resumes() || (this.resumedRow !== undefined && this.isFullOfRows)) return false
+    if (!agenda.isDue({ row }) || agenda.defers(row)) return false
+    if (!this.resumes() || (this.resumedRow !== undefined && this.isFullOfRows)) return false
     this.resumedRow = row
     this.rows.set(service, agenda.runnableOf(row))
     return true

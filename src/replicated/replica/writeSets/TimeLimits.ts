@@ -124,8 +124,14 @@ export class TimeLimits {
     const hasExceeded = within !== undefined && last?.canWait && !this.isPlanned(last, plan) &&
       last.ms > last.runnable.limitMs
     if (hasExceeded && this.with.turns.isSlow(last.runnable)) return tryAgain
-    if (last !== undefined && last.ms >= longMs) this.longRun ??= reportOf(last.runnable, last.ms)
+    if (last !== undefined && last.ms >= longMs) this.noteLong(last)
     return evaluation
+  }
+
+  private noteLong({ ms, run, runnable }: Timed): void {
+    const skipped = run.reason._tag === "Row" && run.reason.row.isSkipped ? nameOfRun(run) : undefined
+    if (skipped !== undefined) this.with.turns.futileRuns.note(skipped)
+    this.longRun ??= { ...reportOf(runnable, ms), ...skipped !== undefined && { skipped } }
   }
 
   private allowedMs(runnable: Runnable): number {
