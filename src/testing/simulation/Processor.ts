@@ -8,6 +8,7 @@
  */
 import { Context, Duration, Fiber, Option } from "effect"
 import { invariant } from "../../internal/invariant.ts"
+import { checkOptions } from "../../internal/options.ts"
 import { underLimit } from "../../internal/time/timeLimit.ts"
 import type { Timers } from "../../internal/time/Timers.ts"
 
@@ -210,6 +211,7 @@ export class Processor {
  * ```
  */
 export const busyFor = (duration: Duration.Input, options?: { readonly native?: boolean }): void => {
+  if (options !== undefined) checkOptions("busyFor", options, { native: "boolean" }, "all")
   const processor = isFree ? undefined : Fiber.getCurrent()?.getRef(OwnProcessor) ?? current
   if (options?.native === true) processor?.spendNatively(Duration.toMillis(duration))
   else processor?.spend(Duration.toMillis(duration))
