@@ -3,14 +3,16 @@
  *
  * @module
  */
-import { Effect } from "effect"
+import { Clock, Context, Effect } from "effect"
 import { Timers } from "./Timers.ts"
 
-const awaitInput = Effect.flatMap(
-  Timers,
-  ({ afterInput }) =>
-    afterInput === undefined ? Effect.void : Effect.callback<void>((resume) => afterInput(() => resume(Effect.void))),
-)
+/** Under a clock of a test or a simulation, a rest must not depend on the host. */
+const awaitInput = Effect.contextWith((context: Context.Context<never>) => {
+  const { afterInput } = Context.get(context, Timers)
+  const isRealTime = Context.get(context, Clock.Clock) === Context.get(Context.empty(), Clock.Clock)
+  if (afterInput === undefined || !isRealTime) return Effect.void
+  return Effect.callback<void>((resume) => afterInput(() => resume(Effect.void)))
+})
 
 /** Lets the node read its sockets, and do its other work. */
 export const rest: Effect.Effect<void> = Effect.andThen(Effect.sleep("1 millis"), awaitInput)
