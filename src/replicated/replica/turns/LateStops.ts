@@ -1,6 +1,6 @@
 /**
  * Deals with the runs that cannot be stopped in time. A stop has to wait for a call of native code, such as `pbkdf2Sync`. A brief
- * try then costs as much as a whole run, and its node the lead, so the next leader would try the same.
+ * try then takes as long as a whole run. Its node loses the lead, and the next leader would try the same.
  *
  * Therefore all nodes hear of a late stop. They give that procedure no more brief tries. If the run has exceeded its time limit,
  * they do not run it for that actor at all where it would get only a short time.
@@ -36,7 +36,7 @@ export class LateStops {
     this.with = dependencies
   }
 
-  /** Call it right after a stop. Returns a defect if the run has delayed that beyond its own time limit. */
+  /** Call it right after a stop. Returns a defect if the run was stopped late, and has used up its time. */
   judge(stop: Stop): Overrun | undefined {
     const { elapsedMs, limitMs, name, runnable } = stop
     if (elapsedMs < limitMs + lateMs || runnable.limitMs === Infinity) return undefined

@@ -191,7 +191,7 @@ export class Overruns {
     const name = `${run.procedure} ${culprit}`
     const group = groupOf(run)
     if (run.isDue) this.noteSender(run)
-    // `LateStops` says so afterwards if it was not.
+    // If the stop was late, `LateStops` corrects this right afterwards.
     this.costs.noteStop(run.procedure, "in time")
     const { ofActor, ofProcedure, ofRetries } = probationMs
     this.ofActors.set(name, this.after(this.ofActors.get(name), ofActor))
