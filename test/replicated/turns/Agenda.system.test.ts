@@ -279,3 +279,13 @@ it.effect("a long row that dies keeps its pause, although each try costs its nod
     expect(Math.max(...ofRows)).toBeLessThan(2500)
   }).pipe(on(serviceOf(dying)))
 })
+
+it.effect.each([[null], [[]], [[7]], [["owner", null]]])(
+  "rows run although ownersOf returns %j",
+  ([owners]) =>
+    Effect.gen(function* () {
+      yield* (yield* Plain.client).Add({ chores: many(3, (at) => chore("a", `${at}`, 60)) })
+      yield* Effect.sleep("2 seconds")
+      expect((yield* done).size).toBe(3)
+    }).pipe(on(serviceOf(ReplicatedService.inTurns(handle, { ownersOf: () => owners as never })))),
+)

@@ -50,6 +50,10 @@ const maxCounted = 4096
 
 const dueIndexes = ["due", "dueDate"] as const
 
+/** A key that is cast to a tuple may have fewer parts than its author thinks. */
+const areOwners = (value: unknown): value is readonly [string, string?] =>
+  Array.isArray(value) && typeof value[0] === "string" && (value[1] === undefined || typeof value[1] === "string")
+
 export class Agenda {
   /** Whether the last batch has left rows that could have run. */
   isBehind = false
@@ -338,10 +342,10 @@ export class Agenda {
     }
   }
 
-  /** If its table's function throws, the row has no owner. Its handler will report a row that cannot be read. */
+  /** If its table's function throws or returns something else, the row has no owner. Its handler will report a row that cannot be read. */
   private ownersOf({ key, table: { turns } }: DueRow): Pick<Runnable, "actor" | "sender"> {
     const owners = turns && Result.getOrUndefined(Result.try(() => turns.ownersOf(key)))
-    if (owners === undefined) return { actor: shortened(textOf(key)) }
+    if (!areOwners(owners)) return { actor: shortened(textOf(key)) }
     const [actor, sender] = owners
     return { actor: shortened(actor), sender: sender === undefined ? undefined : shortened(sender) }
   }
