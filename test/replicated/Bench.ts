@@ -82,6 +82,7 @@ export class Bench {
   late: Evaluation["late"] = []
   readonly driver: Driver
   nowMs = 0
+  origin = "test"
   /** How far the date of its batches is ahead of their time. */
   dateOffsetMs = 0
   /** The version of the rules that its batches name. */
@@ -109,7 +110,8 @@ export class Bench {
   }
 
   apply(...entries: ReadonlyArray<Entry>): ReadonlyArray<Answer> {
-    const { rules: _, ...rest } = { ...batch(this.nowMs, entries), dateOffsetMs: this.dateOffsetMs }
+    const { dateOffsetMs, nowMs, origin } = this
+    const { rules: _, ...rest } = { ...batch(nowMs, entries), dateOffsetMs, origin }
     const evaluation = this.driver.apply(this.rules === undefined ? rest : { ...rest, rules: this.rules })
     if (evaluation === undefined) throw new Error("the batch is void, although nobody else proposes")
     this.late = evaluation.late

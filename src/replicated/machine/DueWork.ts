@@ -20,6 +20,8 @@ export interface DueService<Frame> {
   readonly state: () => State
   /** The state that a handler gets. */
   readonly stateIn: (frame: Frame) => unknown
+  /** Accepts the state that a handler has returned. Throws if it cannot be stored. */
+  readonly validateAndFreeze: (returned: unknown, frame: Frame) => unknown
   /** The defect that has ended an earlier try of this run, if it must not be tried again. */
   readonly overrunIn: (frame: Frame) => Overrun | undefined
   readonly invoke: <A>(
@@ -204,7 +206,7 @@ export class DueWork<Frame> {
   private runDeadlines(nowMs: number, next: NextFrame<Frame>): void {
     const deadlines = this.service.deadlines?.ofState
     if (deadlines === undefined || !this.runsDeadlines) return
-    const [state, where] = [this.instance.state(), `${this.service.name}, what is due`]
+    const where = `${this.service.name}, what is due`
     let [runs, latest] = [0, -Infinity]
     while (this.deadline !== undefined && this.deadline <= nowMs) {
       try {
@@ -218,9 +220,8 @@ export class DueWork<Frame> {
         if (overrun !== undefined) throw overrun
         const given = this.instance.stateIn(frame)
         const [returned, changes = []] = this.handle(where, frame, (value, call) => deadlines.onDue(value, call))
-        const last = this.instance.stateIn(frame)
         if (returned === given) throw new Error(unchangedProblem)
-        if (!this.instance.commit(state.validateAndFreeze(returned, last), changes, frame)) {
+        if (!this.instance.commit(this.instance.validateAndFreeze(returned, frame), changes, frame)) {
           this.knownDeadline = undefined
         }
       } catch (defect) {
@@ -231,7 +232,7 @@ export class DueWork<Frame> {
   }
 
   private runRow(row: DueRow, timestamp: Timestamp, frame: Frame): void {
-    const [state, where] = [this.instance.state(), `${this.service.name}.${row.table.name}`]
+    const where = `${this.service.name}.${row.table.name}`
     const overrun = this.instance.overrunIn(frame)
     const stopped = overrun && this.rows.callOf(row)
     const culprit = stopped ? `${stopped.service}.${stopped.procedure}` : where
@@ -239,7 +240,7 @@ export class DueWork<Frame> {
       if (overrun !== undefined && (overrun.isUnhandled || row.table.turns?.onStop === undefined)) throw overrun
       const given = this.instance.stateIn(frame)
       const [returned, changes = []] = this.handle(where, frame, (value, call) => row.handle(value, call, overrun))
-      const frozen = state.validateAndFreeze(returned, this.instance.stateIn(frame))
+      const frozen = this.instance.validateAndFreeze(returned, frame)
       if (row.isLeftIn(frozen, given, timestamp)) throw new Error(stillDueProblem)
       if (!this.instance.commit(frozen, changes, frame)) this.rows.skip(row, timestamp.nowMs)
       else if (overrun !== undefined) this.report(culprit, row, overrun)

@@ -7,6 +7,7 @@ import { Clock, ConfigProvider, Context, Duration, Effect, Exit, Formatter, Metr
 import { complete, forbidden, sealed } from "../../role/complete.ts"
 import type { Restoration } from "./Batch.ts"
 import * as ClusterVersion from "./ClusterVersion.ts"
+import { hasDepthLimit } from "./commands/depth.ts"
 import { digestOf } from "./IdempotencyCache.ts"
 import { maxRetries } from "./limits.ts"
 import { Dispatch } from "./Local.ts"
@@ -125,6 +126,8 @@ export class EntryContext {
   partition: OwnPartition | undefined
   /** Whether the log holds the batch itself, so that every replica runs it, in this version and in all later ones. */
   isReplayed = true
+  /** Whether a handler dies if its outcome nests too deeply. */
+  limitsDepth = false
   private nowMs = 0
   private seed = 0
   private ordinal = 0
@@ -163,6 +166,7 @@ export class EntryContext {
   enter(origin: string, rules: number, isSealed: boolean): void {
     this.isOwnBatch = origin === this.telemetry?.origin
     this.isReplayed = rules < ClusterVersion.withWriteSets
+    this.limitsDepth = !this.isReplayed || hasDepthLimit(origin)
     this.mayRetry = rules >= ClusterVersion.withRetries
     this.defaults = isSealed || rules >= ClusterVersion.sealed ? this.sealedDefaults : this.olderDefaults
   }

@@ -92,6 +92,7 @@ export interface Compiled {
   readonly uses: ReadonlyMap<string, ReadonlyArray<string>>
   readonly isReentrant: boolean
   readonly hasOnlyFlags: boolean
+  readonly mayHaveDeepState: () => boolean
   readonly mayHaveDeepChanges: () => boolean
   readonly placement: Placement | undefined
   readonly provided: Provided
@@ -267,6 +268,7 @@ const compiled = (service: Any): Compiled => {
     uses: usesOf(service, refuse),
     isReentrant: service.reentrant === true,
     hasOnlyFlags: service.onlyFlags === true,
+    mayHaveDeepState: () => mayNestDeeply(service.state.ast),
     mayHaveDeepChanges: () => mayNestDeeply(changes.ast),
     placement: placementOf(service),
     provided: new Provided(service.provided ?? {}, (schema, what) => codecOf(schema, what, refuse, unshared), refuse),

@@ -15,7 +15,7 @@ import { describeDefect } from "./EntryContext.ts"
 import type { Frame, Step } from "./Frame.ts"
 import type { Obstacles } from "./Obstacle.ts"
 import { withBorrowed } from "./callers/borrowed.ts"
-import { checkAnswer, checkDepth } from "./depth.ts"
+import { checkAnswer, checkDecodedState, checkDepth } from "./depth.ts"
 import { escapeDefect } from "./keptRefusals.ts"
 import { shortenDefect } from "./longDefects.ts"
 import { checkOutcome, encodeError, encodeResult } from "./outcome.ts"
@@ -104,6 +104,7 @@ export class ServiceInstance {
     this.dueWork = new DueWork(service, {
       state: () => this.state,
       stateIn: (frame) => this.stateIn(frame),
+      validateAndFreeze: (returned, frame) => this.validateAndFreeze(returned, frame),
       overrunIn: ({ overrun }) => overrun,
       invoke: (where, frame, handle) => {
         this.use()
@@ -138,7 +139,7 @@ export class ServiceInstance {
     const { fullName, handle, isReadOnly } = procedure
     const isSampled = !isReadOnly && this.digests?.samples(name) === true
     const seal = (exit: messages.Exit) => {
-      if (!frame.context.isReplayed) checkAnswer(exit, procedure.schema)
+      if (frame.context.limitsDepth) checkAnswer(exit, procedure.schema)
       if (isSampled) this.digests?.answered(exit)
       return sealExit(exit)
     }
@@ -160,7 +161,7 @@ export class ServiceInstance {
         if (returned !== given || changes.length > 0) throw new Error(isReading)
         return seal({ _tag: "Success", value: encodeResult(procedure, result) })
       }
-      const state = this.state.validateAndFreeze(returned, this.stateIn(frame))
+      const state = this.validateAndFreeze(returned, frame)
       const sealed = seal({ _tag: "Success", value: encodeResult(procedure, result) })
       this.commit(state, changes, frame, isSampled)
       return sealed
@@ -189,9 +190,8 @@ export class ServiceInstance {
 
   /** Lets the calls of a waiting handler see its state. Throws if that cannot be stored. */
   lend(state: unknown, frame: Frame<ServiceInstance>): void {
-    const last = this.stateIn(frame)
-    if (state === last) return
-    const [frozen, nextIndex] = [this.state.validateAndFreeze(state, last), this.indexIn(frame)]
+    if (state === this.stateIn(frame)) return
+    const [frozen, nextIndex] = [this.validateAndFreeze(state, frame), this.indexIn(frame)]
     frame.calls?.pending.add({ service: this, state: frozen, changes: [], encoded: [], nextIndex, isSampled: false })
   }
 
@@ -199,6 +199,14 @@ export class ServiceInstance {
   use(): void {
     if (!this.hasRun) this.state = this.state.inUse
     this.hasRun = true
+  }
+
+  /** The depth comes first, because the point at which validation overflows its stack differs between replicas. */
+  private validateAndFreeze(returned: unknown, frame: Frame<ServiceInstance>): unknown {
+    const { isReplayed, limitsDepth } = frame.context
+    const last = this.stateIn(frame)
+    if (isReplayed && limitsDepth && this.service.mayHaveDeepState()) checkDecodedState(returned, last)
+    return this.state.validateAndFreeze(returned, last)
   }
 
   /** A handler that has met an obstacle is not at fault. */
@@ -273,7 +281,7 @@ export class ServiceInstance {
   ): boolean {
     const { calls, inherits, isolation } = frame
     const encoded = changes.map((change) => this.service.change.encode(change))
-    if (!frame.context.isReplayed && this.service.mayHaveDeepChanges()) checkDepth(encoded, "one of its changes")
+    if (frame.context.limitsDepth && this.service.mayHaveDeepChanges()) checkDepth(encoded, "one of its changes")
     const nextIndex = this.indexIn(frame) + (encoded.length > 0 ? 1 : 0)
     const step = { service: this, state, changes, encoded, nextIndex, isSampled }
     calls?.pending.add(step)

@@ -13,6 +13,7 @@ import { definitionOf } from "../../model/table/Definition.ts"
 import { Rows, type Stored } from "../../model/table/Rows.ts"
 import type { Exit } from "../wire/calls.ts"
 import type { Codec } from "./codec/Codec.ts"
+import { newPartsNestAtMost } from "./commands/depth.ts"
 import { maxStoredDepth } from "./limits.ts"
 import { reachableFrom } from "./schemaParts.ts"
 import { align, fieldOf, isFields, isList } from "./stored/Stored.ts"
@@ -38,6 +39,11 @@ export const checkDepth = (json: Schema.Json, what: string): void => {
 export const checkAnswer = (exit: Exit, success: Schema.Top): void => {
   if (exit._tag === "Failure") checkDepth(exit.error, "its error")
   else if (exit._tag === "Success" && mayNestDeeply(success.ast)) checkDepth(exit.value, "its result")
+}
+
+/** Throws if a state nests too deeply in a log of commands. */
+export const checkDecodedState = (now: unknown, before: unknown): void => {
+  if (!newPartsNestAtMost(now, before, maxStoredDepth)) throw new Error(`its state ${tooDeep}`)
 }
 
 /** A state leaves out its tables, since their rows are checked one by one. */

@@ -28,6 +28,7 @@ import type { NodeId } from "../../model/NodeId.ts"
 import { isChangeInPlace } from "../../model/storable/freeze.ts"
 import { type NodeFailed, ReplicatedLog, type ReplicatedLogService } from "../../protocols/ReplicatedLog.ts"
 import { type Submit, submitTo } from "../../protocols/submit.ts"
+import { withDepthLimit } from "../machine/commands/depth.ts"
 import type { Compiled } from "../machine/Procedure.ts"
 import type { OnChanges } from "../machine/ServiceInstance.ts"
 import { type BeginSlice, untimed } from "../machine/slice.ts"
@@ -113,6 +114,12 @@ const makeTasks: Effect.Effect<Tasks, never, Scope.Scope> = Effect.gen(function*
   return { runFork, fork, soon, broken }
 })
 
+/** Names this run of a replica. Any other log holds commands only while it has older members, which set no limit. */
+const originOf = (seed: number, { allPropose, byzantine }: ReplicatedLogService): string => {
+  const name = Math.abs(seed).toString(36)
+  return allPropose || byzantine !== undefined ? withDepthLimit(name) : name
+}
+
 /** Makes a machine of this class, and its surroundings. They stop with the scope. */
 export const makeCore: (
   Machine: typeof StateMachine,
@@ -146,7 +153,7 @@ export const makeCore: (
     }
     const onSlowState = (service: string, advice: string) =>
       safely(() => fork(Effect.logWarning(`service "${service}" is slow: ${advice}`)))
-    const origin = Math.abs(seed()).toString(36)
+    const origin = originOf(seed(), log)
     const onChanges: OnChanges = (...change) => watches.changed(...change)
     const telemetry = makeTelemetrySink(origin, context, safely)
     const resources = {

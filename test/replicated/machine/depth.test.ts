@@ -3,10 +3,14 @@ import { expect, it } from "@effect/vitest"
 import { Effect, HashMap, Logger, Random, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { ReplicatedService, Table } from "@synod/synod"
+import { Pbft } from "@synod/synod/protocols"
 import { TestCluster } from "@synod/synod/testing"
+import { mencius } from "@synod/synod/variants"
 import { nestsAtMost } from "../../../src/model/Json.ts"
+import { newPartsNestAtMost, withDepthLimit } from "../../../src/replicated/machine/commands/depth.ts"
 import { changesNestAtMost } from "../../../src/replicated/machine/depth.ts"
 import { Dice } from "../../../src/testing/faults/Dice.ts"
+import { Bench, exitOf } from "../Bench.ts"
 
 const wrap = (levels: number, inner: Schema.Json = 0): Schema.Json => levels === 0 ? inner : wrap(levels - 1, [inner])
 
@@ -53,6 +57,25 @@ it.effect("a state cannot pass the limit in small steps", () =>
     expect(yield* Effect.replicateEffect(fateOf((yield* Nest.client).Grow()), 3)).toEqual(["ended", "ended", refused])
   })))
 
+it.effect.each(["mencius", "pbft"])("%s has the same limit", (protocol) =>
+  Effect.gen(function* () {
+    const { Put } = yield* Nest.client
+    for (const place of places) {
+      const fates = yield* Effect.forEach([495, 501, 2500, 1], (levels) => fateOf(Put({ place, levels })))
+      expect(fates.map((fate) => fate === "ended"), place).toEqual([true, false, false, true])
+    }
+  }).pipe(
+    Effect.provide(TestCluster.layer({ services: [Nest], protocol, protocols: [mencius, Pbft.pbft] })),
+    Effect.provide(Logger.layer([])),
+  ))
+
+it("the command of an older proposer keeps its outcome", () => {
+  const put = (bench: Bench) => exitOf(bench.call(bench.open(), "Nest.Put", { place: "field", levels: 600 }))
+  expect(put(Bench.ofCommands(Nest))).toMatchObject({ _tag: "Success" })
+  const newer = Object.assign(Bench.ofCommands(Nest), { origin: withDepthLimit("newer") })
+  expect(put(newer)).toMatchObject({ _tag: "Died", defect: refused })
+})
+
 it.effect("checking only the changes gives the same answer as checking all", () =>
   Effect.gen(function* () {
     const dice = new Dice(yield* Random.Random)
@@ -66,6 +89,7 @@ it.effect("checking only the changes gives the same answer as checking all", () 
       const now = edit(before)
       const fits = nestsAtMost(now, 4)
       expect(changesNestAtMost(now, before, 4, "row")).toBe(fits)
+      expect(newPartsNestAtMost(now, before, 4)).toBe(fits)
       answers.add(fits)
       if (fits) before = now
     }
