@@ -5,6 +5,7 @@
  */
 import { type Exit, Predicate, Schema, SchemaAST, SchemaParser } from "effect"
 import { compiled } from "../internal/compiled.ts"
+import { withQuickNumbers } from "../internal/quickNumbers.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Narrows a Schema to its plain values: those that are their own JSON.
@@ -158,7 +159,7 @@ export class Copier<A> {
     const members = membersOf(ast)
     if (members.length > 1 && members.some((member) => tagOf(member) !== undefined)) return this.ofUnion(members)
     const plain = plainOf(ast)
-    return plain === undefined ? none : this.ofPlain(compiled(Schema.make(plain)))
+    return plain === undefined ? none : this.ofPlain(compiled(Schema.make(withQuickNumbers(plain))))
   }
 
   /** Effect's parser that throws is the faster one, but only until it has to. */

@@ -265,6 +265,8 @@ export class Sessions {
    * idle never settles its last answer. It opens another session, and only a call whose answer was lost fails.
    */
   inTheWayOf(id: string, { answersLength }: Limits): string | undefined {
+    // No session can be short of room yet.
+    if (2 * this.length < answersLength) return undefined
     const session = this.open.get(id)
     if (session === undefined || session.guest !== undefined || session.length < answersLength - this.length) {
       return undefined

@@ -276,8 +276,9 @@ export class Turns {
   }
 
   private waitMs(account: Account): number {
-    const nowMs = this.nowMs()
     const untilMs = Math.max(account.solventMs, account.givesWayUntilMs)
+    if (untilMs === -Infinity) return 0
+    const nowMs = this.nowMs()
     if (untilMs <= nowMs) return 0
     return Math.min(untilMs, Math.max(this.slow.endMs, this.activeMs(nowMs, account)) + quietMs.minimum) - nowMs
   }

@@ -51,7 +51,8 @@ export class Agendas {
 
   /** Whether rows wait that could run now. */
   get areBehind(): boolean {
-    return this.behind.size > 0 || this.agendas.values().some(({ hasRows }) => hasRows)
+    for (const { hasRows } of this.agendas.values()) if (hasRows) return true
+    return this.behind.size > 0
   }
 
   /** The slow row that has the turn. */
