@@ -170,6 +170,7 @@ export const implement = (actor: Usable, definition: Definition): ReplicatedServ
     *preflight(state: State, schemas: ProvidedByKey) {
       yield* Unreadable.describeAll(receivers, schemas, state.system)
       yield* Unreadable.describeCallerless(schemas, state.system)
+      yield* Unreadable.describeAside(receivers, state.system)
       yield* describeMoved(type, state)
     },
     guardRow: (state: State, table: string, key: Table.Key) => guardRow(type, state, table, key),

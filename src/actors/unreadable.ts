@@ -14,7 +14,7 @@ import type { ProvidedByKey } from "../replicated/machine/Service.ts"
 import type { JsonCodec } from "../runtime/SchemaCodec.ts"
 import { resultProcedureOf } from "./admin.ts"
 import { type Channels, messagesIn } from "./Channels.ts"
-import { type Entry, isJob } from "./Outbox.ts"
+import { type Entry, isJob, variantOf } from "./Outbox.ts"
 import * as StoredCallers from "./StoredCallers.ts"
 
 /** Why a codec refuses this JSON; `undefined` if it does not. */
@@ -86,6 +86,20 @@ export const describeAll = (receivers: Receivers, schemas: ProvidedByKey, system
     } ${to} would be stuck: ${fault}. Keep what reads them, or first discard them ` +
     'with "synod messages"'
   )
+}
+
+/** A note on the entries that are set aside. They hold up nothing, but an operator may still want to retry them. */
+export const describeAside = (receivers: Receivers, { outbox }: Channels): ReadonlyArray<string> => {
+  const faultOnRetry = (entry: Entry) =>
+    variantOf(entry)._tag === "FailedJob"
+      ? faultOfJob(receivers.jobs.get(entry.procedure), entry)
+      : faultOf(receivers, entry)
+  const isUnreadable = (entry: Entry) => entry.kind === "failed" && faultOnRetry(entry) !== undefined
+  const count = Iterable.size(Iterable.filter(outbox, isUnreadable))
+  return count === 0 ? [] : [
+    `note: this version could not retry ${count} of the messages and jobs that are set aside. If you need them, first ` +
+    'retry them with "synod messages"',
+  ]
 }
 
 /** A note on the jobs without a caller, as all from older versions are. Only a run shows whether an `onResult` reads one. */

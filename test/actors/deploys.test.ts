@@ -96,3 +96,18 @@ it("preflight also reads a message that is stuck on a bug", () => {
   expect(findingsWith(bell("Ring", Schema.String))).toEqual([])
   expect(findingsWith(bell("Chime", Schema.String))).toEqual([expect.stringContaining("no such procedure")])
 })
+
+it("preflight notes a failed message that the new version could not retry, and passes", () => {
+  const rpcs = RpcGroup.make(Rpc.make("Ring", { payload: { text: Schema.String }, error: Schema.String }))
+  const Bell = Actor.make("Bell", { rpcs })
+  const bench = new Bench(room([Bell]), inbox(), Actor.implement(Bell, { handlers: { Ring: () => Effect.fail("no") } }))
+  for (const act of [() => Bell.send().Ring({ text: "a" }), () => Effect.void]) {
+    bench.call(bench.open(), "Room.Run", { key: hall, payload: script(act) })
+  }
+  const source = { parts: bench.image, stores: new Stores(new MemoryEngine(Effect.void)) }
+  const findingsWith = ({ Bell, server }: ReturnType<typeof bell>) =>
+    finish(preflight([room([Bell]), inbox(), server].map(compile), source, [])).findings
+  const note = expect.objectContaining({ fails: false, text: expect.stringContaining("could not retry 1 of") })
+  expect(findingsWith(bell("Ring", Schema.String))).not.toContainEqual(note)
+  expect(findingsWith(bell("Chime", Schema.String))).toContainEqual(note)
+})
