@@ -75,10 +75,10 @@ export const ageOf = (ageMs: number | null): string => {
 
 const cellLength = 80
 
-/** The start of a text, for a table. */
+/** The start of a text, for a table. The error of a Schema names its field in a second line. */
 export const startOf = (text: string | null): string => {
   if (text === null) return ""
-  const [line = ""] = text.split("\n", 1)
+  const [line = ""] = text.replace(/\n +at \[/, " at [").split("\n", 1)
   return line.length > cellLength ? `${line.slice(0, cellLength - 1).toWellFormed()}…` : line
 }
 

@@ -137,7 +137,8 @@ export class Runner {
     onEnd: (isLast: boolean) => void,
   ): Effect.Effect<Fiber.Fiber<void>, never, ReplicatedClient> {
     const attempt = this.trials.run(this.perform(job, lease, onEnd), isTrial ? lease.acquit : undefined)
-    return FiberSet.run(this.attempts, Effect.annotateLogs(attempt, { job: this.work.name, id: job.held.id }))
+    const { entry: [actor], id } = job.held
+    return FiberSet.run(this.attempts, Effect.annotateLogs(attempt, { job: this.work.name, id, actor }))
   }
 
   private perform(job: Claimed, lease: Lease, onEnd: (isLast: boolean) => void) {

@@ -201,6 +201,9 @@ const countStillAside = (keeper: Keeper, ids: ReadonlySet<string>): Effect.Effec
 /** Tries an entry again at once. */
 export const retry = Effect.fnUntraced(function* (only: string | undefined, id: string) {
   const { entry, ...keeper } = yield* find(only, id)
+  if (leaseOf(entry.progress) !== undefined) {
+    return yield* failure('the job is running, so it needs no retry; "synod queues cancel" would stop it')
+  }
   if (yield* (yield* clientOf(keeper))._retry({ entry: keyOf(entry) })) {
     if (entry.kind === "failed" && (yield* countStillAside(keeper, new Set([id]))) > 0) {
       return yield* failure(staysAside)
