@@ -31,13 +31,20 @@ const passTurns = (left: number, untilMs: number): void => {
   for (const task of waiting.splice(0)) setImmediate(task)
 }
 
-/** Runs a task now if the sockets were read lately, and otherwise once they are. */
-export const afterInput = (task: () => void): void => {
-  if (waiting.length > 0) return void waiting.push(task)
+const sinceReadMs = (): number => {
   const nowMs = performance.now()
   if (hasInput) readMs = nowMs
   hasInput = false
-  if (nowMs < readMs + freshMs || !("Deno" in globalThis)) return task()
+  return "Deno" in globalThis ? nowMs - readMs : 0
+}
+
+/** Whether short work should wait too. Callers in this process need no socket, and can fill every turn with it. */
+export const isInputOverdue = (): boolean => waiting.length > 0 ? !hasInput : sinceReadMs() >= 2 * freshMs
+
+/** Runs a task now if the sockets were read lately, and otherwise once they are. */
+export const afterInput = (task: () => void): void => {
+  if (waiting.length > 0) return void waiting.push(task)
+  if (sinceReadMs() < freshMs) return task()
   waiting.push(task)
-  passTurns(turnsPerRead, nowMs + maxWaitMs)
+  passTurns(turnsPerRead, performance.now() + maxWaitMs)
 }

@@ -4,13 +4,22 @@
  * @module
  */
 import { Clock, Context, Effect } from "effect"
+import { isInputOverdue } from "./input.ts"
 import { Timers } from "./Timers.ts"
 
 /** Under a clock of a test or a simulation, a rest must not depend on the host. */
-const awaitInput = Effect.contextWith((context: Context.Context<never>) => {
-  const { afterInput } = Context.get(context, Timers)
+const afterInputIn = (context: Context.Context<never>): Timers["afterInput"] => {
   const isRealTime = Context.get(context, Clock.Clock) === Context.get(Context.empty(), Clock.Clock)
-  if (afterInput === undefined || !isRealTime) return Effect.void
+  return isRealTime ? Context.get(context, Timers).afterInput : undefined
+}
+
+/** Makes a function that says whether the sockets need a rest, however short the work was. */
+export const needsRestIn = (context: Context.Context<never>): () => boolean =>
+  afterInputIn(context) === undefined ? () => false : isInputOverdue
+
+const awaitInput = Effect.contextWith((context: Context.Context<never>) => {
+  const afterInput = afterInputIn(context)
+  if (afterInput === undefined) return Effect.void
   return Effect.callback<void>((resume) => afterInput(() => resume(Effect.void)))
 })
 

@@ -19,7 +19,7 @@ import {
 } from "effect"
 import { knobs } from "../../internal/knobs.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
-import { restsOf } from "../../internal/time/rest.ts"
+import { needsRestIn, restsOf } from "../../internal/time/rest.ts"
 import { safely } from "../../internal/time/timeLimit.ts"
 import { catchStrays } from "../../internal/strays.ts"
 import { Timers } from "../../internal/time/Timers.ts"
@@ -174,7 +174,7 @@ export const makeCore: (
       watches,
       dataVersions: new DataVersions(machine),
       budget,
-      turns: new Turns({ after: restsOf(timers), nowMs: timers.clock ?? nowMs }),
+      turns: new Turns({ after: restsOf(timers), nowMs: timers.clock ?? nowMs, needsRest: needsRestIn(context) }),
       hooks: new Hooks(timers.within, nowMs),
       backlogs,
       onDefect,

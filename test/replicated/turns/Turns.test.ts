@@ -83,3 +83,9 @@ it("after a short try that was stopped, the next turn waits for quick work", () 
   for (const timer of timers) timer()
   expect(offeredMs).toBe(15)
 })
+
+it.for([true, false])("short slices go on without a rest only while the sockets are read (%s)", (areRead) => {
+  const turns = new Turns({ nowMs: () => 0, after: () => () => {}, needsRest: () => !areRead })
+  turns.used("calls", 1)
+  expect(turns.mayRun("calls", () => {})).toBe(areRead)
+})

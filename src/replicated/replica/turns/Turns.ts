@@ -76,6 +76,8 @@ export interface Ticket {
 interface Dependencies {
   readonly after: Timers["after"]
   readonly nowMs: () => number
+  /** Whether many short slices have kept the node from its sockets. Default: never. */
+  readonly needsRest?: () => boolean
 }
 
 /** What one class has used. */
@@ -164,8 +166,10 @@ export class Turns {
 
   /** Notes the time that a class has just used, apart from slow runs. */
   used(name: Class, ms: number): void {
-    this.accounts[name].charge(ms, this.nowMs())
+    const account = this.accounts[name]
+    account.charge(ms, this.nowMs())
     if (ms >= shares[name].sliceMs) this.rest(name)
+    else if (ms > 0 && account.cancelWait === undefined && this.with.needsRest?.()) this.wait(account, 0)
   }
 
   /** Runs a slice of a class, and notes its time. */
