@@ -12,6 +12,7 @@ import type { RowStores } from "../../model/RowStore.ts"
 import type { Slot } from "../../model/Slot.ts"
 import type { Source } from "../../model/Text.ts"
 import type { ReplicatedLogService, Snapshot } from "../../protocols/ReplicatedLog.ts"
+import { pinning } from "../machine/rows/pinning.ts"
 import { importing, StoredTables, type StoreImage, tooLarge } from "../machine/rows/StoredTables.ts"
 import type { StateMachineImage } from "../machine/snapshot/Image.ts"
 import type { Work } from "../machine/snapshot/Work.ts"
@@ -19,7 +20,7 @@ import type { Core } from "./core.ts"
 import { bytesIn } from "./MemoryBudget.ts"
 import type { Leader } from "./writeSets/Leader.ts"
 
-interface Dependencies extends Pick<Core, "origin" | "log" | "machine" | "fork"> {
+interface Dependencies extends Pick<Core, "origin" | "log" | "machine" | "fork" | "budget"> {
   readonly stores: RowStores
   readonly leader: Leader
   /** Tables stay in the heap while they have at most this length together. */
@@ -99,7 +100,7 @@ export class RowKeeper {
 
   /** Writes what was installed. If that is much, the rest follows in slices. */
   write(): void {
-    const { fork, machine, machine: { batches, records, tables }, leader } = this.with
+    const { budget, fork, machine, machine: { batches, records, tables }, leader } = this.with
     if (tables?.store.failure !== undefined) throw tables.store.failure
     // A digest is updated from the version of the rows that it last saw, so it must catch up before the store moves.
     machine.catchUp()
@@ -107,7 +108,7 @@ export class RowKeeper {
     // If a slice is due anyway, one more for each write set would add up to a long stall.
     const isOver = this.isWriteDue ? () => true : machine.surroundings.beginSlice()
     const progress = { batches, underWay: leader.held.size, isOver }
-    const waiting = tables === undefined ? 0 : tables.write(records, progress)
+    const waiting = tables === undefined ? 0 : tables.write(records, progress, pinning(budget.room.memoryBytes))
     if (tables !== undefined) this.follow(tables)
     this.isBehind = waiting > 1
     this.isMovingIn &&= this.isBehind

@@ -8,6 +8,7 @@ import { noKeys, Row, Rows } from "../../../src/model/table/Rows.ts"
 import { Base, RowCache } from "../../../src/replicated/machine/rows/Base.ts"
 import * as Keys from "../../../src/replicated/machine/rows/keys.ts"
 import { OnStore, rowsOf } from "../../../src/replicated/machine/rows/OnStore.ts"
+import { pinning } from "../../../src/replicated/machine/rows/pinning.ts"
 import { apply, diff } from "../../../src/replicated/machine/stored/Patch.ts"
 import { digestOf } from "../../../src/replicated/machine/stored/Stored.ts"
 import { MemoryEngine } from "../../../src/storage/rows/Engine.ts"
@@ -207,4 +208,17 @@ it("a table moves into its store in short steps, which still outrun its new rows
   }
   expect([1600, 0, 500, 0].map(stepAfter)).toEqual([1024, 256, 756, 64])
   expect([stepAfter(2000, 4), stepAfter(0, 5)]).toEqual([1024, 976])
+})
+
+it("huge rows stay out of the store while there is memory for them, and keep their value and digest", () => {
+  const base = newBase()
+  const edits = (round: number) => [0, 1, 2, 3].map((key) => [key, (key === 0 ? 1 : 5e6) + round] as const)
+  let rows = over(base)
+  for (const round of [0, 1, 2]) {
+    const [before, twin] = [rows, changed(Rows.of(header), edits(round))]
+    rows = changed(before, edits(round))
+    expect(digestOf(rows, before)).toBe(digestOf(twin))
+    expect((rows.contents as OnStore).write({ batches: round, underWay: 0 }, pinning(4 * 11e6))).toBe(true)
+    expect([base.size, seenIn(rows, {})]).toEqual([2, seenIn(twin, {})])
+  }
 })

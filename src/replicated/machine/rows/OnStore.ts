@@ -13,11 +13,10 @@ import { type Contents, duplicatesIn, type Entry, InHeap, order } from "../../..
 import { all, compare, type Cursor, type Key, type Span, spanOf } from "../../../model/table/Key.ts"
 import { keptTooLong, merged, type Row, type Rows } from "../../../model/table/Rows.ts"
 import type { Visit } from "../../../model/table/tree.ts"
-import { maxInnerRows } from "../limits.ts"
 import { type IsOver, untimed } from "../slice.ts"
-import { rowsWithin } from "../stored/Stored.ts"
 import type { Base, Change, Progress } from "./Base.ts"
 import * as Keys from "./keys.ts"
+import { type IsPinned, pinning } from "./pinning.ts"
 
 /** How a version differs from its base after a step. */
 export interface Overlay {
@@ -175,13 +174,13 @@ export class OnStore implements Contents<Row> {
   }
 
   /** Moves the base one step towards this version, which must be installed. Returns whether it can come no closer. */
-  write(progress: Progress): boolean {
+  write(progress: Progress, isPinned: IsPinned = pinning(0)): boolean {
     const { base, overlay: { added, hidden } } = this
     base.follow(this, progress)
     let isWhole = true
     const changes = function* (): Generator<Change> {
       for (const [[key], now, old] of merged(added.rows(all), hidden.rows(all), byKey)) {
-        if (now !== undefined && rowsWithin(now[1].stored) > maxInnerRows) isWhole = false
+        if (now !== undefined && isPinned(now[1])) isWhole = false
         else yield { key, row: now?.[1], before: old?.[1] }
       }
     }

@@ -7,6 +7,7 @@ import { Schema } from "effect"
 import { invariant, violated } from "../../../internal/invariant.ts"
 import { knobs } from "../../../internal/knobs.ts"
 import { isArray } from "../../../model/Json.ts"
+import * as JsonLength from "../../../model/JsonLength.ts"
 import { type RowStore, type RowStores, under } from "../../../model/RowStore.ts"
 import { partAt } from "../../../model/storable/Storable.ts"
 import { InHeap } from "../../../model/table/Contents.ts"
@@ -17,10 +18,11 @@ import { maxInnerRows } from "../limits.ts"
 import type { ServiceRecord } from "../ServiceRecord.ts"
 import { costOfRow, type Work } from "../snapshot/Work.ts"
 import { tablesWithin } from "../stored/moves.ts"
-import { digestOf, rowsWithin, withPart } from "../stored/Stored.ts"
+import { digestOf, isFlat, rowsWithin, withPart } from "../stored/Stored.ts"
 import { Base, encode, type Progress, RowCache } from "./Base.ts"
 import * as Keys from "./keys.ts"
 import { OnStore } from "./OnStore.ts"
+import type { IsPinned } from "./pinning.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Reads rows just before the calls that will want them. Many at once take a fraction of the time that they take one by one, between
@@ -113,11 +115,17 @@ export const tablesIn = (records: ReadonlyMap<string, ServiceRecord>): ReadonlyA
   records.values().flatMap(({ data, name }) => tablesWithin(data.stored).map((one) => ({ service: name, ...one })))
     .toArray()
 
+/** Encoding a huge row would stall the node. */
+const lengthOfRow = (row: Row): number => {
+  const estimate = isFlat(row.stored) ? JsonLength.of(row.stored) : 0
+  return estimate > 2 ** 16 ? estimate : encode(row).length
+}
+
 /** The length that a table would have in a store, by a sample. */
 const lengthOf = ({ contents, size }: Rows): number => {
   let [length, count] = [0, 0]
   contents.sample(32, (_, row) => {
-    if (row !== undefined && rowsWithin(row.stored) <= maxInnerRows) length += encode(row).length + overhead
+    if (row !== undefined && rowsWithin(row.stored) <= maxInnerRows) length += lengthOfRow(row) + overhead
     count++
   })
   return count === 0 ? 0 : size * length / count
@@ -233,11 +241,13 @@ export class StoredTables {
   }
 
   /** Writes some of what the store lacks. Returns how many changes wait for a later turn, roughly. */
-  write(records: Records, progress: Progress): number {
+  write(records: Records, progress: Progress, isPinned?: IsPinned): number {
     this.cache.addedLength = 0
     let waiting = 0
     for (const { contents } of this.installed(records)) {
-      if (!contents.write(progress)) waiting += Math.max(contents.overlay.added.size, contents.overlay.hidden.size)
+      if (!contents.write(progress, isPinned)) {
+        waiting += Math.max(contents.overlay.added.size, contents.overlay.hidden.size)
+      }
     }
     return waiting + Number(this.hasLeftovers &&= this.removeLeftovers())
   }

@@ -92,11 +92,15 @@ export const align = (now: ReadonlyArray<unknown>, before: ReadonlyArray<unknown
 // ---------------------------------------------------------------------------------------------------------------------
 // The digest of a stored value. It needs no Schema, so nodes with different versions of a service compare their data too.
 
+/** A small change to such a row must not hash all of it again. A weight is usually a length. */
+const isLong = ({ length, weight }: Row): boolean => Math.max(length, weight) >= 2 ** 16
+
 /** A row keeps its digest, since it has left the processor's cache by the time it is replaced. Tables within it may be large. */
 export const digestOfRow = (row: Row | undefined, old: Row | undefined): number => {
   if (row === undefined) return 0
-  const known = row.digest !== undefined || old?.data === undefined || isFlat(row.data) ? undefined : old
-  return row.digest ??= digestOfRow(known, undefined) + difference(row.stored, known?.stored) + row.version -
+  if (row.digest !== undefined) return row.digest
+  const known = old?.data !== undefined && (isLong(old) || !isFlat(row.data)) ? old : undefined
+  return row.digest = digestOfRow(known, undefined) + difference(row.stored, known?.stored) + row.version -
       (known === undefined ? 0 : known.version) | 0
 }
 
