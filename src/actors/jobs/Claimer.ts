@@ -131,7 +131,8 @@ export class Claimer {
   }
 
   private get room(): number {
-    return this.runner.work.concurrency - this.takenIn(this.lines)
+    const { intake, work } = this.runner
+    return Math.min(work.concurrency - this.takenIn(this.lines), intake.room)
   }
 
   private takenIn(lines: ReadonlyArray<Line>): number {
@@ -170,8 +171,9 @@ export class Claimer {
     const waitsMs = this.lines.map((line) =>
       line.check === undefined ? this.untilOverdueMs(line) : line.check.atMs - monotonicMs(this.clock)
     )
-    // Nothing announces that a report has become slow, or that the next trial may begin.
-    const mustPoll = this.lines.some(({ feed, reporting }) => reporting.size > 0 || feed.demand.suspectMs !== null)
+    // Nothing announces that a report has become slow, that the next trial may begin, or that the intake has risen.
+    const mustPoll = this.runner.intake.room <= 0 ||
+      this.lines.some(({ feed, reporting }) => reporting.size > 0 || feed.demand.suspectMs !== null)
     const waitMs = Math.min(...waitsMs, mustPoll ? slowReportMs : Infinity)
     const { news } = this.feeds
     return waitMs === Infinity ? news.await : Effect.timeoutOption(news.await, Math.max(1, Math.ceil(waitMs)))

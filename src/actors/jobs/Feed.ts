@@ -13,7 +13,7 @@ import { saysNoProcedure, saysNoService } from "../../replicated/wire/wording.ts
 import type { Owner } from "./Lease.ts"
 import { keepAdopting } from "./legacy.ts"
 import { type Demand, type Source, sourceOf } from "./procedures.ts"
-import { ReportWindow } from "./ReportWindow.ts"
+import { TransferWindow } from "./TransferWindow.ts"
 import type { Work } from "./Work.ts"
 
 const noDemand: Demand = {
@@ -97,10 +97,10 @@ export const openFeeds: (
 ) => Effect.Effect<Feeds, never, ReplicatedClient | Scope.Scope> = Effect.fnUntraced(function* (work, partition) {
   const there = Effect.provideService(ReplicatedClient, partition)
   const news = yield* Latch.make()
-  const reports = new ReportWindow()
+  const transfers = new TransferWindow()
   const all: Array<Feed> = []
   for (const source of work.users.values().map(sourceOf)) {
-    const owner = { client: yield* source.client, live: source.live, reports }
+    const owner = { client: yield* source.client, live: source.live, transfers }
     const feed = new Feed(source.name, yield* there(source.client), owner)
     yield* there(follow(work.name, source, feed, news))
     all.push(feed)

@@ -9,9 +9,10 @@ import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import type { CallError } from "../../replicated/client/errors.ts"
 import type { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import { saysNoProcedure } from "../../replicated/wire/wording.ts"
-import { renewalMs, trustedMs } from "./limits.ts"
+import type { Intake } from "./Intake.ts"
+import { pieceLength, renewalMs, trustedMs } from "./limits.ts"
 import type { Claimed, Held, Outcome, Source } from "./procedures.ts"
-import type { ReportWindow } from "./ReportWindow.ts"
+import type { TransferWindow } from "./TransferWindow.ts"
 
 /** Most attempts have ended by then, and need no live query. */
 const watchAfterMs = 100
@@ -26,7 +27,7 @@ const trustedShare = 0.9
 export interface Owner {
   readonly client: Effect.Success<Source["client"]>
   readonly live: Source["live"]
-  readonly reports: ReportWindow
+  readonly transfers: TransferWindow
 }
 
 /** Why an attempt must stop: its job no longer wants it, or another one may soon begin. */
@@ -54,8 +55,24 @@ export class Lease {
   }
 
   /** Keeps the lease until the attempt must stop. */
-  get keep(): Effect.Effect<Recall, never, ReplicatedClient> {
-    return Effect.delay(Effect.suspend(() => Effect.raceFirst(this.renewals(), this.withdrawal())), watchAfterMs)
+  keep(intake: Intake): Effect.Effect<Recall, never, ReplicatedClient> {
+    return Effect.delay(Effect.suspend(() => Effect.raceFirst(this.renewals(intake), this.withdrawal())), watchAfterMs)
+  }
+
+  /** Reads a payload that was too long for its claim. Gives nothing if the job no longer wants this attempt. */
+  readPayload(length: number): Effect.Effect<Option.Option<string>, CallError> {
+    const { held, held: { entry: [actor] }, owner: { client, transfers } } = this
+    const readAll = Effect.gen(function* () {
+      let payload = ""
+      while (payload.length < length) {
+        const read = client._payload({ ...held, from: payload.length })
+        const piece = yield* retryThroughOutage(transfers.run(actor, Math.min(length, pieceLength), read))
+        if (piece === null) return Option.none()
+        payload += piece
+      }
+      return Option.some(payload)
+    })
+    return transfers.inPieces(actor, length, readAll)
   }
 
   /** Says that the attempt is no longer alone in its process. If that fails, other jobs still have to go on. */
@@ -71,7 +88,7 @@ export class Lease {
 
   /** Returns whether the attempt still had its lease. */
   report(outcome: Outcome): Effect.Effect<boolean, CallError> {
-    const { held, owner: { client, reports } } = this
+    const { held, owner: { client, transfers } } = this
     const call = Effect.catchTag(
       client._report({ ...held, outcome }),
       "Rejected",
@@ -83,10 +100,11 @@ export class Lease {
     )
     if (outcome._tag !== "Ended") return retryThroughOutage(call, () => this.leftMs > 0)
     const [actor] = held.entry
-    return retryThroughOutage(reports.send(actor, outcome.ending.result, call), () => this.leftMs > -lateReportMs)
+    const transfer = transfers.run(actor, outcome.ending.result.length, call)
+    return retryThroughOutage(transfer, () => this.leftMs > -lateReportMs)
   }
 
-  private renewals(): Effect.Effect<Recall> {
+  private renewals(intake: Intake): Effect.Effect<Recall> {
     const renew = Effect.suspend(() => {
       const sentMs = monotonicMs(this.clock)
       const renewed = this.owner.client._renew({ ...this.held, isAlone: true })
@@ -98,6 +116,8 @@ export class Lease {
         const answer = this.leftMs > 0 ? yield* Effect.timeoutOption(renew, this.leftMs) : Option.none()
         if (Option.isNone(answer)) return "expired"
         if (!answer.value.isHeld) return "withdrawn"
+        const nowMs = monotonicMs(this.clock)
+        intake.renewed(nowMs - this.grantedMs - renewalMs, nowMs)
         this.grantedMs = answer.value.sentMs
       }
     })

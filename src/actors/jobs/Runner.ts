@@ -26,6 +26,7 @@ import { toMs } from "../../services/stores/rows.ts"
 import { HostCommand } from "../../services/workers.ts"
 import { faultIn } from "../unreadable.ts"
 import { failure, failureOfSize, shortened } from "./failures.ts"
+import { Intake } from "./Intake.ts"
 import type { Lease } from "./Lease.ts"
 import { envelopeBytes, leaseMs, maxReportBytes } from "./limits.ts"
 import { paced } from "./pace.ts"
@@ -106,9 +107,12 @@ type Conclusion =
 
 const ended = (ending: Ending): Conclusion => ({ _tag: "Ended", ending })
 
+const notBegun: Conclusion = { _tag: "Declined", fault: null }
+
 export class Runner {
   readonly work: Work
   readonly trials: Trials
+  readonly intake: Intake = new Intake()
   /** Whether it has met a job that the nodes can read, and it cannot. */
   isOutdated = false
   private readonly retries: Retries
@@ -138,7 +142,12 @@ export class Runner {
   ): Effect.Effect<Fiber.Fiber<void>, never, ReplicatedClient> {
     const attempt = this.trials.run(this.perform(job, lease, onEnd), isTrial ? lease.acquit : undefined)
     const { entry: [actor], id } = job.held
-    return FiberSet.run(this.attempts, Effect.annotateLogs(attempt, { job: this.work.name, id, actor }))
+    const started = FiberSet.run(this.attempts, Effect.annotateLogs(attempt, { job: this.work.name, id, actor }))
+    return Effect.map(started, (fiber) => {
+      this.intake.began()
+      fiber.addObserver(() => this.intake.ended())
+      return fiber
+    })
   }
 
   private perform(job: Claimed, lease: Lease, onEnd: (isLast: boolean) => void) {
@@ -146,8 +155,8 @@ export class Runner {
     const report = Effect.suspend(() => this.report(job, lease, conclusion))
     return Effect.gen({ self: this }, function* () {
       const result = lease.leftMs <= 0
-        ? { _tag: "Declined", fault: null } as const
-        : yield* Effect.raceFirst(paced(this.conclude(job, lease)), lease.keep)
+        ? notBegun
+        : yield* Effect.raceFirst(paced(this.begin(job, lease)), lease.keep(this.intake))
       if (typeof result !== "string") conclusion = result
       onEnd(conclusion._tag === "Ended")
       // An attempt without a lease counts as lost. Otherwise one that blocks its process would run again for ever.
@@ -155,18 +164,27 @@ export class Runner {
     }).pipe(Effect.onInterrupt(() => Effect.ignore(Effect.timeout(Effect.interruptible(report), partingMs))))
   }
 
-  private conclude(job: Claimed, lease: Lease): Effect.Effect<Conclusion, never, ReplicatedClient> {
+  private begin(job: Claimed, lease: Lease): Effect.Effect<Conclusion, never, ReplicatedClient> {
+    if (typeof job.payload === "string") return this.conclude(job, lease, job.payload)
+    return Effect.matchCauseEffect(lease.readPayload(job.payload), {
+      onSuccess: (json) => Option.isSome(json) ? this.conclude(job, lease, json.value) : Effect.succeed(notBegun),
+      onFailure: (cause) =>
+        Effect.succeed<Conclusion>({ _tag: "Declined", fault: `a worker cannot get its payload: ${reasonOf(cause)}` }),
+    })
+  }
+
+  private conclude(job: Claimed, lease: Lease, json: string): Effect.Effect<Conclusion, never, ReplicatedClient> {
     const decided = Effect.flatMap(Clock.currentTimeMillis, (beganMs) => {
       const { payloads } = this.work
-      const payload = payloads().decode(JSON.parse(job.payload))
-      if (Exit.isFailure(payload)) return this.decline(job)
+      const payload = payloads().decode(JSON.parse(json))
+      if (Exit.isFailure(payload)) return this.decline(json)
       return Effect.flatMap(this.attempt(job, lease, payload.value), (exit) => this.judge(job, lease, exit, beganMs))
     })
     const guarded = Effect.scoped(Effect.andThen(limitBlocking(this.work), containing(decided)))
     return Effect.catchCause(guarded, (cause) => Effect.succeed(ended(failure(reasonOf(cause)))))
   }
 
-  private decline({ payload }: Claimed): Effect.Effect<Conclusion> {
+  private decline(payload: string): Effect.Effect<Conclusion> {
     const fault = faultIn(this.work.payloads(), payload)
     const warning = `this worker cannot read a job; restart it with the nodes' version: ${fault}`
     const warn = this.isOutdated ? Effect.void : Effect.logWarning(shortened(warning))

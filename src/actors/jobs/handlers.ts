@@ -14,7 +14,7 @@ import * as Outbox from "../Outbox.ts"
 import { type State, type System, type Type, withSystem } from "../Type.ts"
 import * as Legacy from "./legacy.ts"
 import * as Lifecycle from "./lifecycle.ts"
-import { fullClaimLength, maxJobsPerCall } from "./limits.ts"
+import { fullClaimLength, maxInlineLength, maxJobsPerCall, pieceLength } from "./limits.ts"
 import type { Claim, Claimed, Held, Procedures } from "./procedures.ts"
 import { ageAbove, leaseOf } from "./Progress.ts"
 import { demandOf, firstIn, lineOfSuspects, nextIn } from "./turns.ts"
@@ -73,7 +73,7 @@ function* beginAttempt(outbox: Outbox, job: Lifecycle.Begun, { node, wants }: Cl
   const claimed: Claimed = {
     held,
     attempt: attempts + 1,
-    payload,
+    payload: payload.length > maxInlineLength ? payload.length : payload,
     history,
     hasNext: Outbox.hasNext(Table.unlocked(outbox), job),
     ...extension,
@@ -127,6 +127,10 @@ export const handlersOf = (type: Type): Handlers<Procedures, State, never> => {
     *_claim(state, asked, call) {
       const { after, jobs, outbox } = yield* claim(type, state.system.outbox, asked, call)
       return [withSystem(state, { outbox }), { jobs, after, demand: demandOf(outbox, asked.job, partitionOf(call)) }]
+    },
+    *_payload(state, { from, ...held }, call) {
+      const leased = leasedAt(state, held, call)
+      return [state, leased?.mayGoOn === true ? leased.job.payload.slice(from, from + pieceLength) : null]
     },
     *_holds(state, held, call) {
       return [state, leasedAt(state, held, call)?.mayGoOn === true]

@@ -55,13 +55,21 @@ const readable = ({ fault: _, ...job }: Begun): Begun => job
 const makeStuck = (outbox: Outbox, job: Begun, fault: string, now: Now): Program<Outbox> =>
   backOff(outbox, moved(job, { _tag: "Stuck" }, now), fault, now, limits.maxStuckMs)
 
+/** A check reads the whole payload, so a huge one gets only the first. A worker that cannot read it will say so. */
+const needsCheck = (type: Type, { payload, procedure, progress }: Begun, { dateMs }: Now): boolean => {
+  const isNew = progress.attempts === 0 && progress.sinceMs === dateMs
+  return payload.length <= limits.pieceLength || isNew || progress.stage._tag === "Stuck" || !type.jobs.has(procedure)
+}
+
 /** Offers a job to the workers, unless none could run it. */
 export function* makeReady(type: Type, outbox: Outbox, job: Begun, now: Now): Program<Outbox> {
-  const fault = faultOfJob(type.jobs.get(job.procedure), job)
-  if (fault !== undefined) return yield* makeStuck(outbox, job, fault, now)
-  const tooLarge = failureOfSize("payload", job.payload, limits.maxPayloadBytes) ??
-    failureOfSize("orderBy", Outbox.keyOf(job), limits.maxReportBytes, 2 * limits.envelopeBytes)
-  if (tooLarge !== undefined) return yield* end(type, outbox, job, tooLarge, now)
+  if (needsCheck(type, job, now)) {
+    const fault = faultOfJob(type.jobs.get(job.procedure), job)
+    if (fault !== undefined) return yield* makeStuck(outbox, job, fault, now)
+    const tooLarge = failureOfSize("payload", job.payload, limits.maxPayloadBytes) ??
+      failureOfSize("orderBy", Outbox.keyOf(job), limits.maxReportBytes, 2 * limits.envelopeBytes)
+    if (tooLarge !== undefined) return yield* end(type, outbox, job, tooLarge, now)
+  }
   return Table.set(outbox, { ...moved(job, { _tag: "Ready" }, now), dueMs: Outbox.recheckMsOf(job, now.nowMs) })
 }
 

@@ -36,7 +36,11 @@ export const maxStuckMs = 10_000
 export const maxJobsPerCall = 256
 export const fullClaimLength = 2 ** 20
 
-/** The most bytes of a payload. It must fit into the answer to a claim. */
+/** The answer to a claim goes through the log. So a longer payload stays out of it, and its worker reads it in pieces. */
+export const maxInlineLength = 2 ** 14
+export const pieceLength = 2 ** 19
+
+/** The most bytes of a payload. */
 export const maxPayloadBytes = 60 * 2 ** 20
 
 // ---------------------------------------------------------------------------------------------------------------------

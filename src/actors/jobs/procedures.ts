@@ -51,11 +51,12 @@ export const Claim = Schema.Struct({
 })
 export type Claim = typeof Claim.Type
 
-/** A job under a new lease. Its payload is JSON. */
+/** A job under a new lease. */
 export const Claimed = Schema.Struct({
   held: Held,
   attempt: Schema.Natural,
-  payload: Schema.String,
+  /** Its JSON, or only the length of that if it is long. */
+  payload: Schema.Union([Schema.String, Schema.Natural]),
   history: Schema.NullOr(History),
   /** Whether another job waits in its lane. */
   hasNext: Schema.Boolean,
@@ -95,6 +96,9 @@ const OfPartition = RpcGroup.make(
 
 /** These follow the job's actor, which may move while the job runs. All are safe to repeat. */
 const OfJob = RpcGroup.make(
+  // A piece of a long payload; null unless the attempt may go on.
+  Rpc.make("_payload", { payload: { ...Held.fields, from: Schema.Natural }, success: Schema.NullOr(Schema.String) })
+    .annotate(ReadOnly, true),
   // Both answer whether the attempt may go on.
   Rpc.make("_holds", { payload: Held, success: Schema.Boolean }).annotate(ReadOnly, true),
   Rpc.make("_renew", { payload: { ...Held.fields, isAlone: Schema.Boolean }, success: Schema.Boolean }),

@@ -1,4 +1,4 @@
-/** Long results on their way from a worker to the leader. */
+/** Long payloads and results on their way between a worker and the nodes. */
 import { expect } from "@effect/vitest"
 import { Array as Arr, Effect, Semaphore } from "effect"
 import { ReplicatedClient } from "@synod/synod"
@@ -42,3 +42,26 @@ inCluster("long results that get no answer do not keep back those of another act
   yield* Effect.sleep("1500 millis")
   expect(reported).toEqual(["other"])
 }, { services: [service, inbox()] })
+
+/** A piece ends within one of these characters. */
+const long = "😀".repeat(700_000)
+const retried = probe((_, attempt) => attempt < 3 ? Effect.fail("again") : Effect.void)
+const ofRetried = room([untaken(retried.job)])
+
+inCluster("each attempt gets the whole of a long payload, and no call takes it through the log", function* () {
+  const client = yield* ReplicatedClient
+  const lengths: Array<number> = []
+  const call: typeof client.call = (request) =>
+    Effect.tap(client.call(request), (answer) => Effect.sync(() => lengths.push(JSON.stringify(answer).length)))
+  const counted: typeof client.call = (request) => request.procedure === "_claim" ? call(request) : client.call(request)
+  yield* Effect.provideService(startProcess("worker", ofRetried), ReplicatedClient, {
+    ...client,
+    call: counted,
+    partitions: undefined,
+  })
+  yield* retried.enqueue([long], { name: "long" })
+  yield* Effect.sleep("5 seconds")
+  expect([1, 2, 3].map((attempt) => retried.events.includes(`end ${long} ${attempt}`))).toEqual([true, true, true])
+  expect(lengths.length).toBeGreaterThanOrEqual(3)
+  expect(Math.max(...lengths)).toBeLessThan(2000)
+}, { services: [ofRetried, inbox()] })
