@@ -5,7 +5,7 @@
  */
 import { type Exit, Predicate, Schema, SchemaAST, SchemaParser } from "effect"
 import { compiled } from "../internal/compiled.ts"
-import { withQuickNumbers } from "../internal/quickNumbers.ts"
+import { withQuickNumbers } from "./quickNumbers.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Narrows a Schema to its plain values: those that are their own JSON.
