@@ -98,7 +98,7 @@ export const describeAside = (receivers: Receivers, { outbox }: Channels): Reado
   const count = Iterable.size(Iterable.filter(outbox, isUnreadable))
   return count === 0 ? [] : [
     `note: this version could not retry ${count} of the messages and jobs that are set aside. If you need them, first ` +
-    'retry them with "synod messages"',
+    'look at them with "synod messages"',
   ]
 }
 

@@ -6,8 +6,10 @@
 import { Option, Schema } from "effect"
 import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
+import { violated } from "../../internal/invariant.ts"
+import { partAt } from "../../model/storable/Storable.ts"
 import { Cursor } from "../../model/Table.ts"
-import { NeedsToken, ReadOnly } from "../../replicated/machine/annotations.ts"
+import { NeedsToken, OwnerOf, ReadOnly } from "../../replicated/machine/annotations.ts"
 import { BucketOf } from "../../replicated/machine/partitions/Placement.ts"
 import * as ReplicatedService from "../../replicated/ReplicatedService.ts"
 import type { Contract } from "../contract.ts"
@@ -84,7 +86,7 @@ const OfPartition = RpcGroup.make(
   Rpc.make("_claim", {
     payload: Claim,
     success: Schema.Struct({ jobs: Schema.Array(Claimed), after: Schema.String, demand: Demand }),
-  }),
+  }).annotate(OwnerOf, (claim) => String(partAt(claim, ["job"]))),
   // These two serve `legacy.ts`.
   Rpc.make("_adopt", {
     payload: { job: Schema.String, after: Schema.NullOr(Cursor) },
@@ -93,6 +95,12 @@ const OfPartition = RpcGroup.make(
   Rpc.make("_isRunning", { payload: { entry: EntryKey, id: Schema.String }, success: Schema.Boolean })
     .annotate(ReadOnly, true),
 )
+
+/** A slow report must hold up no renewal, and no report of another actor. */
+const ownerOf: OwnerOf = (payload) => {
+  const entry = partAt(payload, ["entry"])
+  return Array.isArray(entry) ? String(entry[0]) : violated("a call about a job does not name its entry")
+}
 
 /** These follow the job's actor, which may move while the job runs. All are safe to repeat. */
 const OfJob = RpcGroup.make(
@@ -106,7 +114,7 @@ const OfJob = RpcGroup.make(
   Rpc.make("_report", { payload: { ...Held.fields, outcome: Outcome }, success: Schema.Boolean }),
   // Ends a job without a ticket, as tests and the workers of older versions do.
   Rpc.make("_finish", { payload: { entry: EntryKey, id: Schema.String, ...Ending.fields } }),
-)
+).annotateRpcs(OwnerOf, ownerOf)
 
 export type Procedures = RpcGroup.Rpcs<typeof OfPartition> | RpcGroup.Rpcs<typeof OfJob>
 

@@ -16,7 +16,16 @@ import type { Key } from "../../model/table/Key.ts"
 import * as JsonLength from "../../model/JsonLength.ts"
 import * as SchemaCodec from "../../runtime/SchemaCodec.ts"
 import { Topics } from "../wire/watches.ts"
-import { accessOf, defectSchemaOf, keysOf, parseOptionsOf, propsOf, ReadOnly, TimeLimit } from "./annotations.ts"
+import {
+  accessOf,
+  defectSchemaOf,
+  keysOf,
+  OwnerOf,
+  parseOptionsOf,
+  propsOf,
+  ReadOnly,
+  TimeLimit,
+} from "./annotations.ts"
 import { Codecs } from "./codec/Codecs.ts"
 import { compileForCommands, type ForCommands } from "./commands/compile.ts"
 import { mayNestDeeply } from "./depth.ts"
@@ -69,6 +78,7 @@ export interface Procedure {
   readonly isReadOnly: boolean
   readonly access: ReturnType<typeof accessOf>
   readonly actorKeys?: ReturnType<typeof keysOf>
+  readonly ownerOf?: OwnerOf | undefined
   readonly bucketOf?: BucketOf | undefined
   readonly timeLimitMs: number
   readonly payload: SchemaCodec.JsonCodec<unknown>
@@ -200,6 +210,7 @@ const procedureOf = (service: Any, rpc: Rpc.Any): Procedure => {
     isReadOnly: Context.get(annotations, ReadOnly),
     access: accessOf(rpc),
     actorKeys: keysOf(rpc),
+    ownerOf: Context.get(annotations, OwnerOf),
     bucketOf,
     timeLimitMs: Duration.toMillis(timeLimit.value),
     payload: codec(payloadSchema, "its payload", (schema) => unshared(schema, parseOptionsOf(rpc))),

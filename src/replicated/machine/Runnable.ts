@@ -42,9 +42,11 @@ interface Request {
   readonly payload: Schema.Json
 }
 
-const actorOf = ({ actorKeys }: Procedure, { payload, service }: Request): string | undefined =>
+const actorOf = ({ actorKeys, fullName, ownerOf }: Procedure, { payload, service }: Request): string | undefined => {
+  if (ownerOf !== undefined) return shortened(`${fullName} ${ownerOf(payload)}`)
   // The Schema of the procedure has accepted the payload.
-  actorKeys && shortened(nameOfActor(service, actorKeys.textOf(partAt(payload, ["key"]) as ActorKey)))
+  return actorKeys && shortened(nameOfActor(service, actorKeys.textOf(partAt(payload, ["key"]) as ActorKey)))
+}
 
 /** A call. Those of one session to one service have the same actor, so they keep their order. */
 export const ofCall = (procedure: Procedure, call: Request & { readonly session: string }): Runnable => {

@@ -71,6 +71,15 @@ export const keysOfService = (
   { rpcs }: { readonly rpcs: { readonly requests: ReadonlyMap<string, Rpc.Any> } },
 ): ActorKeys | undefined => rpcs.requests.values().map(keysOf).find((keys) => keys !== undefined)
 
+/** Names the owner of a call, given its valid payload as JSON. */
+export type OwnerOf = (payload: Schema.Json) => string
+
+/** For calls that one client makes for many owners, and that need no order. Their owners take turns, in place of their clients. */
+export const OwnerOf: Context.Reference<OwnerOf | undefined> = Context.Reference<OwnerOf | undefined>(
+  "@synod/synod/replicated/OwnerOf",
+  { defaultValue: () => undefined },
+)
+
 /** The limit of due work, and of a procedure without the annotation. */
 export const defaultTimeLimitMs = 5000
 
