@@ -11,6 +11,8 @@ export interface Case {
   readonly name: string
   readonly neighbour: Neighbour | undefined
   readonly forMs: number
+  /** The rows that it has before anything is measured. */
+  readonly rowsAtStart?: number
 }
 
 const efforts = {
@@ -48,7 +50,8 @@ export const casesAt = (effort: Effort): ReadonlyArray<Case> => {
     brief("huge result of a job", { kind: "huge result", of: "job", length: 2e6 }),
     brief("huge live answer", { kind: "huge result", of: "live query", length: 2e7 }),
     brief("full backlog", { kind: "full backlog", length: backlogLength, isDueToday: false }),
-    brief("huge deletion", { kind: "huge deletion", rows }),
+    brief("huge fill", { kind: "huge deletion", rows }),
+    { ...lasting("huge deletion", { kind: "huge deletion", rows: 0 }), rowsAtStart: rows },
     lasting("crashing worker", { kind: "crashing worker" }),
   ]
 }

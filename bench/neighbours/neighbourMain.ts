@@ -9,7 +9,7 @@ import * as NodeRuntime from "@effect/platform-node-shared/NodeRuntime"
 import { Console, Effect, Logger } from "effect"
 import { WebSocketClient } from "@synod/synod"
 import { Ledger } from "../../src/testing/builtin/neighbours/Ledger.ts"
-import { act } from "../../src/testing/builtin/neighbours/Neighbour.ts"
+import { act, fillRows } from "../../src/testing/builtin/neighbours/Neighbour.ts"
 import { casesAt } from "./cases.ts"
 
 const [effort, name, ...urls] = Deno.args
@@ -18,6 +18,7 @@ const witness = { ledger: new Ledger(), onRefused: () => {}, onWronged: () => {}
 
 Effect.gen(function* () {
   if (chosen === undefined) return yield* Effect.die(new Error(`there is no case "${name}"`))
+  if (chosen.rowsAtStart !== undefined) yield* fillRows(chosen.rowsAtStart)
   yield* Console.log(JSON.stringify("is ready"))
   yield* Effect.promise(() => Deno.stdin.read(new Uint8Array(1)))
   if (chosen.neighbour !== undefined) yield* act(chosen.neighbour, chosen.forMs, witness)

@@ -148,10 +148,17 @@ const fillBacklog = Effect.fnUntraced(function* (length: number, isDueToday: boo
 
 const rowsPerCall = 500
 
+/** Gives the neighbour so many rows. */
+export const fillRows: (rows: number) => Effect.Effect<void, Error, ReplicatedClient> = Effect.fnUntraced(
+  function* (rows) {
+    const { Fill } = (yield* actors.Flat.client)(home.key)
+    for (let from = 0; from < rows; from += rowsPerCall) yield* Fill({ from, count: rowsPerCall })
+  },
+)
+
 const deleteHuge = Effect.fnUntraced(function* (rows: number, { ledger, onWronged }: Witness) {
-  const { Delete, Fill } = (yield* actors.Flat.client)(home.key)
-  for (let from = 0; from < rows; from += rowsPerCall) yield* Fill({ from, count: rowsPerCall })
-  yield* Delete()
+  yield* fillRows(rows)
+  yield* (yield* actors.Flat.client)(home.key).Delete()
   yield* Effect.catchDefect(
     ledger.call(home, errandOf("the write after the neighbour's deletion")),
     (defect) => Effect.sync(() => onWronged(`its write after its deletion died: ${defect}`)),
