@@ -180,6 +180,11 @@ export class Slice implements Pace {
     else if (this.running !== undefined) this.running.ms = this.logMsOf(this.running, this.elapsedMs)
   }
 
+  /** Call it right after the write set is made. On a starved machine, leaving the time limit would make any run look slow. */
+  endLastRun(): void {
+    if (this.running !== undefined) this.lap(this.current)
+  }
+
   /** Call it once the batch is evaluated. Tells the scheduler what it has used. */
   end(): void {
     this.lap("calls")

@@ -106,7 +106,11 @@ export class TimeLimits {
   evaluate(evaluator: LeaderEvaluator, slice: Slice): Evaluation | Spoiled {
     const { draft: { batch }, plan } = slice
     const within = evaluator.isTimed(batch) || slice.hasChosenRows ? this.with.timers.within : undefined
-    const run = () => contain(this.with.onDefect, () => slice.procedures, () => evaluator.evaluate(batch, slice))
+    const run = () => {
+      const evaluation = contain(this.with.onDefect, () => slice.procedures, () => evaluator.evaluate(batch, slice))
+      slice.endLastRun()
+      return evaluation
+    }
     const limitMs = this.limitOf(plan)
     const evaluation = within === undefined ? exempt(run) : Option.getOrUndefined(withPromises(within, limitMs, run))
     if (evaluation === undefined) {
