@@ -44,15 +44,17 @@ export const formOf = (schemas: object, refuse: (problem: string) => Error): For
     const { ast } = Schema.toCodecJson(schema)
     const shape = Shape.of(ast)
     const id = idOf(ast, shape, (problem) => refuse(`the provided service "${key}" ${problem}`))
-    return { key, shape, id, hidden: Shape.hiddenIn(ast) }
+    return { key, shape, id, hidden: Shape.hiddenIn(ast), unshaped: Shape.unshapedIn(ast) }
   })
   const fields = Object.fromEntries(services.map(({ key, shape }) => [key, shape]))
   const ids = services.flatMap(({ id, key }) => id === undefined ? [] : [[key, id] as const])
   const hidden = services.flatMap((service) => service.hidden).join()
+  const unshaped = services.flatMap((service) => service.unshaped).join()
   return {
     all: { fields },
     ...ids.length > 0 && { id: { fields: Object.fromEntries(ids) } },
     ...hidden !== "" && { hidden },
+    ...unshaped !== "" && { unshaped },
   }
 }
 

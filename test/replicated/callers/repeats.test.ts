@@ -268,3 +268,38 @@ it("a deploy that adds a field within a string of JSON refuses a repeat", () => 
   wallet.deploy({ Caller: Schema.fromJsonString(Schema.Struct({ name: Text, role: Text })) })
   expect(wallet.charge({ Caller: '{"name":"ann","role":"guest"}' })).toBe("CallerChanged")
 })
+
+const recursive = (fields: Fields): Schemas => {
+  const Caller: Schema.Codec<unknown, unknown> = Struct({ ...fields, by: optionalKey(Schema.suspend(() => Caller)) })
+  return { Caller }
+}
+const withRest = (fields: Record<string, typeof Text>): Schemas => ({
+  Caller: Schema.StructWithRest(Struct(fields), [Schema.Record(Text, Text)]),
+})
+
+it.each<readonly [string, Version, Version]>([
+  [
+    "adds a field to a struct within itself",
+    [recursive({ sub: Text }), (sub) => ({ Caller: { sub, by: { sub: "root" } } })],
+    [recursive({ sub: Text, role: Text }), (sub) => ({ Caller: { sub, role: "a", by: { sub: "root", role: "a" } } })],
+  ],
+  ["adds a field beside a rest", [withRest({ sub: Text }), plain[1]], [
+    withRest({ sub: Text, role: Text }),
+    withRole[1],
+  ]],
+  [
+    "drops the tag of a union",
+    [{ Caller: Union([person, TaggedStruct("Bot", { sub: Text })]) }, (sub) => ({ Caller: { _tag: "Bot", sub } })],
+    plain,
+  ],
+  [
+    "puts the items of a list into structs",
+    [{ Caller: List(Struct({ sub: Text })) }, (sub) => ({ Caller: [{ sub }] })],
+    [{ Caller: List(Struct({ sub: Struct({ id: Text }) })) }, (id) => ({ Caller: [{ sub: { id } }] })],
+  ],
+])("a deploy that %s refuses a repeat, and lets another caller in", (_, [before, was], [after, is]) => {
+  const wallet = new Wallet(before)
+  expect(wallet.charge(was("ann"))).toBe(1)
+  wallet.deploy(after)
+  expect([wallet.charge(is("ann")), wallet.charge(is("bob"))]).toEqual(["CallerChanged", 2])
+})

@@ -17,6 +17,8 @@ export const Form = Schema.Struct({
   id: Schema.optionalKey(Shape.Struct),
   /** The fields that are encoded within strings, if there are any. */
   hidden: Schema.optionalKey(Schema.String),
+  /** The fields within other parts that count as a whole, if there are any. */
+  unshaped: Schema.optionalKey(Schema.String),
 })
 export type Form = typeof Form.Type
 

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Predicate, Record, Schema, SchemaAST } from "effect"
+import { Array as Arr, Equal, Predicate, Record, Schema, SchemaAST } from "effect"
 import { isArray, sortedTextOf } from "../../../model/Json.ts"
 import { reachableFrom } from "../schemaParts.ts"
 
@@ -16,6 +16,9 @@ export interface Struct {
 
 /** A struct, a union of structs, or an array or record with structs in it. Any other value counts as a whole: `null`. */
 export type Shape = Struct | { readonly anyOf: ReadonlyArray<Struct> } | { readonly each: Shape } | null
+
+const membersOf = (shape: Struct | { readonly anyOf: ReadonlyArray<Struct> }): ReadonlyArray<Struct> =>
+  "anyOf" in shape ? shape.anyOf : [shape]
 
 const Inner = Schema.suspend((): Schema.Codec<Shape> => Shape)
 
@@ -112,6 +115,22 @@ export const hiddenIn = (ast: AST): ReadonlyArray<string> =>
     .flatMap((part) => Array.from(reachableFrom(part)).filter(isStruct))
     .flatMap(({ propertySignatures }) => propertySignatures.map(({ name }) => String(name)))
 
+/** The parts of these Schemas that count as a whole in their shape. */
+const wholePartsOf = (asts: ReadonlyArray<AST>, shape: Shape): ReadonlyArray<AST> => {
+  const all = asts.flatMap((ast) => alternativesOf(ast))
+  if (shape === null) return all
+  if ("each" in shape) return wholePartsOf(all.flatMap(itemsOf), shape.each)
+  return Arr.zip(all.filter(isStruct), membersOf(shape)).flatMap(([{ propertySignatures }, { fields }]) =>
+    propertySignatures.flatMap(({ name, type }) => wholePartsOf([type], fields[String(name)] ?? null))
+  )
+}
+
+/** The names of the fields within those parts, such as a struct that contains itself. */
+export const unshapedIn = (ast: AST): ReadonlyArray<string> =>
+  wholePartsOf([ast], of(ast))
+    .flatMap((part) => Array.from(reachableFrom(part)).filter(SchemaAST.isObjects))
+    .flatMap(({ propertySignatures }) => propertySignatures.map(({ name }) => String(name)))
+
 // ---------------------------------------------------------------------------------------------------------------------
 // Values.
 
@@ -120,15 +139,26 @@ const isObject = (value: Schema.Json | undefined): value is Schema.JsonObject =>
 const own = <A>(record: { readonly [name: string]: A }, name: string): A | undefined =>
   Object.hasOwn(record, name) ? record[name] : undefined
 
-/** Whether some field counts as a whole in one shape, and has parts in the other. */
-export const differInDepth = (a: Shape, b: Shape): boolean => {
+const tagNamesOf = (members: ReadonlyArray<Struct>): ReadonlySet<string> =>
+  new Set(members.map(({ tags = {} }) => Object.keys(tags).sort().join()))
+
+/**
+ * Whether two shapes cannot be compared field by field. Some part counts as a whole in only one, or is another kind of
+ * container there, or a union with other tags.
+ */
+export const differInKind = (a: Shape, b: Shape): boolean => {
   if (a === null || b === null) return a !== b
-  if (!("fields" in a && "fields" in b)) return false
-  return Record.some(a.fields, (inner, name) => {
-    const other = own(b.fields, name)
-    return other !== undefined && differInDepth(inner, other)
-  })
+  if ("each" in a || "each" in b) return differInKind(eachOf(a), eachOf(b))
+  const [ofA, ofB] = [membersOf(a), membersOf(b)]
+  if (tagNamesOf(ofA).symmetricDifference(tagNamesOf(ofB)).size > 0) return true
+  return ofA.some((one) => ofB.some((other) => Equal.equals(one.tags, other.tags) && fieldsDifferInKind(one, other)))
 }
+
+const fieldsDifferInKind = (a: Struct, b: Struct): boolean =>
+  Record.some(a.fields, (inner, name) => {
+    const other = own(b.fields, name)
+    return other !== undefined && differInKind(inner, other)
+  })
 
 /** The struct that describes a value. Of a union, it is the member with the value's tags and most of its fields. */
 const structFor = (value: Schema.JsonObject, shape: Shape): Struct | undefined => {

@@ -16,7 +16,7 @@ import { callerIn, ownerOf } from "../Sessions.ts"
 import { StoredState } from "../StoredState.ts"
 import * as Form from "./Form.ts"
 import { findGuess } from "./guesses.ts"
-import { differInDepth } from "./Shape.ts"
+import { differInKind } from "./Shape.ts"
 
 type Machine = Pick<MachineState, "idempotencyCache" | "nowMs" | "services" | "sessions">
 
@@ -55,14 +55,16 @@ const underForm = (machine: Machine, shared: string, text: string, now: Form.Own
   return byId === "too many" ? undefined : byId
 }
 
-/** If a deploy has put a plain value into a struct, nothing says which field it has become. */
-const atOtherDepth = (
+/** If a deploy has put a plain value into a struct, or changed a part that counts as a whole, only the values are a guide. */
+const byValues = (
   { idempotencyCache, nowMs }: Machine,
   shared: string,
   text: string,
   now: Form.OwnCaller,
 ): Found => {
-  if (!differInDepth(Form.parse(text).all, now.form.all)) return undefined
+  const form = Form.parse(text)
+  const haveIds = form.id !== undefined && now.form.id !== undefined
+  if (!differInKind(form.all, now.form.all) && (haveIds || form.unshaped === now.form.unshaped)) return undefined
   const all = Iterator.from(idempotencyCache.callersOf(shared, text, "", nowMs))
   return all.some(({ caller }, at) => at === maxComparedCallers || Form.areNested(caller, now)) ? "unsure" : undefined
 }
@@ -97,7 +99,7 @@ const findEarlier = (machine: Machine, call: Call, key: Key, at: number): Found 
   for (const other of idempotencyCache.formsOf(shared)) {
     const found = other === form
       ? undefined
-      : underForm(machine, shared, other, now) ?? atOtherDepth(machine, shared, other, now) ??
+      : underForm(machine, shared, other, now) ?? byValues(machine, shared, other, now) ??
         withinString(machine, shared, other, now)
     if (found !== undefined) return found
   }
