@@ -12,7 +12,7 @@ export const minAttempts = 1024
 
 const step = 128
 
-/** A round of renewals is quick if its slowest takes less than the first time, and slow from the second on. */
+/** The limit rises if all renewals of a round take less than `quickMs`, and falls if any takes `slowMs`. */
 const quickMs = 100
 const slowMs = 1000
 

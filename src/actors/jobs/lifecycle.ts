@@ -55,7 +55,7 @@ const readable = ({ fault: _, ...job }: Begun): Begun => job
 const makeStuck = (outbox: Outbox, job: Begun, fault: string, now: Now): Program<Outbox> =>
   backOff(outbox, moved(job, { _tag: "Stuck" }, now), fault, now, limits.maxStuckMs)
 
-/** A check reads the whole payload, so a huge one gets only the first. A worker that cannot read it will say so. */
+/** A check reads the whole payload, so a huge one is checked only once. A worker that cannot read it will say so. */
 const needsCheck = (type: Type, { payload, procedure, progress }: Begun, { dateMs }: Now): boolean => {
   const isNew = progress.attempts === 0 && progress.sinceMs === dateMs
   return payload.length <= limits.pieceLength || isNew || progress.stage._tag === "Stuck" || !type.jobs.has(procedure)

@@ -169,7 +169,8 @@ export const isData = (value: object): boolean =>
 
 const kindOf = (value: object): Kind | undefined => kinds.find(({ is }) => is(value))
 
-const partOf = (value: unknown, name: string): unknown =>
+/** A property or an element of a value, if it has one. */
+export const partOf = (value: unknown, name: string | number): unknown =>
   typeof value === "object" && value !== null ? Reflect.get(value, name) : undefined
 
 /**

@@ -8,7 +8,7 @@
  */
 import { Exit, Result } from "effect"
 import { kinds } from "../../../model/storable/collections.ts"
-import { isData, isPlain } from "../../../model/storable/freeze.ts"
+import { isData, isPlain, partOf } from "../../../model/storable/freeze.ts"
 
 /** The origins of older versions have only digits and letters. */
 const mark = "+"
@@ -17,9 +17,6 @@ const mark = "+"
 export const withDepthLimit = (origin: string): string => origin + mark
 
 export const hasDepthLimit = (origin: string): boolean => origin.endsWith(mark)
-
-const partOf = (value: unknown, name: string | number): unknown =>
-  typeof value === "object" && value !== null ? Reflect.get(value, name) : undefined
 
 /** Whether the new parts of a decoded value nest at most so deep. It does not look into instances of other people's classes. */
 export const newPartsNestAtMost = (now: unknown, before: unknown, levels: number): boolean => {
