@@ -53,6 +53,9 @@ const compareLeading = (key: Key, bound: Key): number => {
 export const compare = (a: Key, b: Key): number => {
   // Most keys are strings, and a put compares dozens.
   if (typeof a === "string" && typeof b === "string") return a < b ? -1 : a === b ? 0 : 1
+  // A due index has times, and shares its tuples with the table.
+  if (typeof a === "number" && typeof b === "number") return a < b ? -1 : a === b ? 0 : 1
+  if (a === b) return 0
   return compareLeading(a, b) || (typeof a === "object" && typeof b === "object" ? a.length - b.length : 0)
 }
 
@@ -60,9 +63,9 @@ export const compare = (a: Key, b: Key): number => {
 export const isSame = (a: Key | undefined, b: Key | undefined): boolean =>
   a === undefined || b === undefined ? a === b : compare(a, b) === 0
 
-/** Whether a string starts with a string, or a key of several parts with these parts. */
-const startsWith = (key: Key, prefix: Key): boolean =>
-  typeof key === "string" && typeof prefix === "string" ? key.startsWith(prefix) : compareLeading(key, prefix) === 0
+/** 0 if a string starts with a string, or a key of several parts with these parts. Otherwise their order. */
+const sideOfPrefix = (key: Key, prefix: Key): number =>
+  typeof key === "string" && typeof prefix === "string" && key.startsWith(prefix) ? 0 : compareLeading(key, prefix)
 
 /** A key as text. */
 export const textOf = (key: Key): string => typeof key === "string" ? key : JSON.stringify(key)
@@ -128,7 +131,7 @@ type Condition = typeof conditions[number]
 
 const sides: Record<Condition, (key: Key, bound: Key) => number> = {
   equals: compare,
-  prefix: (key, prefix) => startsWith(key, prefix) ? 0 : compare(key, prefix),
+  prefix: sideOfPrefix,
   gt: (key, bound) => compareLeading(key, bound) > 0 ? 0 : -1,
   gte: (key, bound) => compareLeading(key, bound) >= 0 ? 0 : -1,
   lt: (key, bound) => compareLeading(key, bound) < 0 ? 0 : 1,
@@ -172,8 +175,11 @@ export const sideOf = (range: AnyRange): Side => {
     const bound = range[condition]
     if (bound === undefined) continue
     checked(bound, `"${condition}" of a range`)
-    tests.push((indexKey) => sides[condition](indexKey, bound))
+    const side = sides[condition]
+    tests.push((indexKey) => side(indexKey, bound))
   }
+  const [only] = tests
+  if (only !== undefined && tests.length === 1) return only
   return (indexKey, key) => {
     let found = 0
     for (const side of tests) {
