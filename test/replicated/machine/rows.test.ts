@@ -222,3 +222,19 @@ it("huge rows stay out of the store while there is memory for them, and keep the
     expect([base.size, seenIn(rows, {})]).toEqual([2, seenIn(twin, {})])
   }
 })
+
+it("while a table moves into its store, the check after a removal looks at none of the other rows", () => {
+  const before = changed(over(newBase()), Array.from({ length: 2000 }, (_, n) => [n, n]))
+  const after = before.draft()
+  after.put(0, undefined, before.get(0))
+  using reads = vi.spyOn(before.get(1000)!, "data", "get")
+  ;(after.contents as OnStore).check(before.contents)
+  expect(reads).not.toHaveBeenCalled()
+})
+
+it("the check of an old version finds a row that was replaced without being read", () => {
+  const before = over(newBase())
+  const after = before.draft()
+  after.put("a", new Row(undefined, noKeys, 1, 0), undefined)
+  expect(() => (after.contents as OnStore).check(before.contents)).toThrow("kept beyond its call")
+})

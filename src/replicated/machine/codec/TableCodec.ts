@@ -111,15 +111,15 @@ export class TableCodec implements Codec {
     if (duplicateKey !== undefined && context.isMigration === true) {
       throw new NotStorable(`has two rows with the key ${JSON.stringify(duplicateKey)}, and would lose one`)
     }
+    const before = isTable(last?.value) && last.value.rows.isStored ? last.value.rows : undefined
     if (!rows.isStored) {
-      const before = isTable(last?.value) && last.value.rows.isStored ? last.value.rows : undefined
       const near = rows.ifNear(before)
       rows.visitDifferences(near, (key, row, old) => {
         if (row === undefined || row.data !== undefined) return
         this.storeOver(key, row, near === before ? old : before?.get(key), (before ?? rows).header, context)
       })
       rows.isStored = true
-    } else if (rows !== last?.stored && rows.contents instanceof OnStore) rows.contents.check()
+    } else if (rows !== last?.stored && rows.contents instanceof OnStore) rows.contents.check(before?.contents)
     return mustRecheck(this, context) ? this.rechecked(rows, context) : rows
   }
 

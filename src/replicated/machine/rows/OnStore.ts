@@ -86,9 +86,12 @@ export class OnStore implements Contents<Row> {
     return [...names].filter((index) => this.count(spanOf({ index })) > 0)
   }
 
-  /** Throws if some rows of this stored version can no longer be read. */
-  check(): void {
-    for (const [, { data }] of this.overlay.added.rows(all)) if (data === undefined) throw new Error(keptTooLong)
+  /** Throws if some rows of this stored version can no longer be read. It skips those that it shares with a checked version. */
+  check(checked: Contents<Row> | undefined): void {
+    const shared = checked !== undefined && this.isNear(checked) ? checked.overlay.added : InHeap.empty<Row>()
+    this.overlay.added.visitDifferences(shared, (_, row) => {
+      if (row !== undefined && row.data === undefined) throw new Error(keptTooLong)
+    })
   }
 
   get(key: Key): Row | undefined {
