@@ -186,7 +186,7 @@ export class Runner {
 
   private decline(payload: string): Effect.Effect<Conclusion> {
     const fault = faultIn(this.work.payloads(), payload)
-    const warning = `this worker cannot read a job; restart it with the nodes' version: ${fault}`
+    const warning = `this worker cannot read a job; run a version that can, here and on the nodes: ${fault}`
     const warn = this.isOutdated ? Effect.void : Effect.logWarning(shortened(warning))
     this.isOutdated = true
     return Effect.as(warn, { _tag: "Declined", fault: `in a worker, ${fault}` })

@@ -48,7 +48,7 @@ export const store: Store<JobState> = {
   }),
   cancel: Effect.fnUntraced(function* (queue, id) {
     yield* All.cancel({ queue, id })
-    yield* print({ queue, id }, "the job is cancelled, and counts as failed")
+    yield* print({ queue, id }, "the job is cancelled")
   }),
   purge: (filter) => All.purge(withQueue(filter)),
 }
