@@ -2,7 +2,7 @@
  * Keeps attempts that block from running back to back. Their times would add up, and the process could renew no lease meanwhile.
  *
  * The fibers of attempts get a scheduler that holds them back for a moment after the process has stood still. It cannot
- * hold back the code within an async function.
+ * hold back the code within an async function. Effect lets a fiber run for a number of steps, however long they take. Here it also yields by time.
  *
  * @module
  */
@@ -16,6 +16,10 @@ const pauseMs = { minimum: 250, maximum: 2500 }
 
 /** A timer of this length shows a block by being late. */
 const probeMs = 25
+
+/** An attempt that has run for a slice rests, so that its process reads its sockets. */
+const sliceMs = 20
+const restMs = 1
 
 type After = (ms: number, task: () => void) => void
 
@@ -64,17 +68,26 @@ const paceOf = memoize((clock: Clock.Clock) => new Pace(clock))
 
 const schedulerIn = (context: Context.Context<never>): Scheduler.Scheduler => {
   const own = Context.get(context, Scheduler.Scheduler)
-  const pace = paceOf(Context.get(context, Clock.Clock))
+  const clock = Context.get(context, Clock.Clock)
+  const pace = paceOf(clock)
   const after: After = (ms, task) => void Effect.runForkWith(context)(Effect.sleep(Math.ceil(ms))).addObserver(task)
+  let resumedMs = monotonicMs(clock)
+  let needsRest = false
+  const waitMs = (): number => {
+    resumedMs = monotonicMs(clock)
+    return pace.waitMs(after)
+  }
+  const isSliceOver = (): boolean => needsRest ||= monotonicMs(clock) - resumedMs >= sliceMs
   const whenFree = (task: () => void) => (): void => {
-    const ms = pace.waitMs(after)
+    const ms = needsRest ? restMs : waitMs()
+    needsRest = false
     if (ms > 0) after(ms, whenFree(task))
     else task()
   }
   return {
     executionMode: own.executionMode,
     // The first operation is the one with which a fiber begins or resumes.
-    shouldYield: (fiber) => own.shouldYield(fiber) || (fiber.currentOpCount === 1 && pace.waitMs(after) > 0),
+    shouldYield: (fiber) => (fiber.currentOpCount === 1 ? waitMs() > 0 : isSliceOver()) || own.shouldYield(fiber),
     makeDispatcher: () => {
       const dispatcher = own.makeDispatcher()
       return {

@@ -13,3 +13,16 @@ for (const [when, wait] of [["at their start", Effect.void], ["after a wait", Ef
     expect([(yield* textsOf("ann")).length, events.filter((event) => !event.endsWith(" 1"))]).toEqual([16, []])
   }, { services: reporting(job) })
 }
+
+const steps = probe((text) =>
+  Effect.forEach(Array(text === "long" ? 1000 : 0), () => Effect.sync(() => busyFor(25)), { discard: true })
+)
+
+inCluster("an attempt of many short steps keeps its lease, and lets other jobs pass", function* () {
+  yield* steps.enqueue(["long"])
+  yield* Effect.delay(steps.enqueue(["empty"]), "1 second")
+  yield* Effect.sleep("1 second")
+  expect(yield* textsOf("ann")).toHaveLength(1)
+  yield* Effect.sleep("60 seconds")
+  expect([(yield* textsOf("ann")).length, steps.events.filter((event) => !event.endsWith(" 1"))]).toEqual([2, []])
+}, { services: reporting(steps.job) })
