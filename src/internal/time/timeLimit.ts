@@ -13,6 +13,7 @@ import { hasBuiltins } from "../builtin.ts"
 import { memoizeLast } from "../memoize.ts"
 import { markGlobals } from "../private/effect.ts"
 import { currentBlame, restoreBlame, withBlame } from "../strays.ts"
+import { refuseExits } from "./exits.ts"
 import { markUsage } from "./usage.ts"
 import { exempt } from "./stalls.ts"
 import { watch } from "./watchdog.ts"
@@ -65,12 +66,14 @@ const attempt = <A>(limitMs: number, run: () => A): Option.Option<A> => {
   const blame = currentBlame()
   const stopMs = performance.now() + limitMs + graceMs
   const { console } = globalThis
+  const allowExits = refuseExits()
   let ended: Result.Result<A, unknown> | undefined
   try {
     Reflect.set(globalThis, "console", safeConsoleOf(console))
     ended = exempt(() => watch(run, limitMs + graceMs))
   } finally {
     Reflect.set(globalThis, "console", console)
+    allowExits()
   }
   // After that time, native code may have turned the stop into an error, and the function may have caught it.
   if (ended !== undefined && performance.now() < stopMs) return Option.some(Result.getOrThrow(ended))
