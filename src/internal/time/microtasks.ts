@@ -7,7 +7,7 @@
  *
  * @module
  */
-import type { Option } from "effect"
+import { Option } from "effect"
 import { builtin, hasBuiltins } from "../builtin.ts"
 import { once } from "../memoize.ts"
 import { runMicrotasks } from "../private/runMicrotasks.ts"
@@ -49,8 +49,7 @@ export const withPromises = <A>(limit: typeof within, limitMs: number, run: () =
   endMs = performance.now() + limitMs
   try {
     const result = limit(limitMs, run)
-    if (performance.now() >= endMs) withinMore(leftoverMs, drain)
-    return result
+    return performance.now() < endMs ? result : Option.andThen(withinMore(leftoverMs, drain), result)
   } finally {
     state = "isolated"
   }
