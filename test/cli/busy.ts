@@ -1,4 +1,5 @@
 /** A program whose handlers take long, or never end. */
+import process from "node:process"
 import { Effect, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { ReadOnly, ReplicatedService, Table, TimeLimit } from "@synod/synod"
@@ -10,7 +11,7 @@ const Rows = Table.schema(Schema.Struct({ id: Schema.Int, text: Schema.String })
 })
 
 export const Busy = ReplicatedService.make("Busy", {
-  rpcs: RpcGroup.make(Rpc.make("Spin"), Rpc.make("Stare").annotate(ReadOnly, true)).annotateRpcs(
+  rpcs: RpcGroup.make(Rpc.make("Spin"), Rpc.make("Crash"), Rpc.make("Stare").annotate(ReadOnly, true)).annotateRpcs(
     TimeLimit,
     "1500 millis",
   ).add(
@@ -25,6 +26,11 @@ export const Busy = ReplicatedService.make("Busy", {
     },
     *Stare() {
       for (;;) yield* Effect.void
+    },
+    *Crash(rows) {
+      for (const untilMs = performance.now() + 400; performance.now() < untilMs;);
+      process.kill(process.pid, "SIGKILL")
+      return [rows, undefined]
     },
     *Hoard() {
       for (const kept = [];;) kept.push(new Array(1000).fill(0.5))

@@ -110,3 +110,22 @@ it("a handler that would fill the heap is stopped before its time limit, and its
     expect(yield* Fill({ count: 1 })).toBe(1)
   }).pipe(Effect.provide(clientOf(`127.0.0.1:${port + 1}`)), Effect.runPromise)
 })
+
+it("a handler that has ended its node twice is stopped at its third try", async () => {
+  const port = freePorts()
+  const flags = ["--node", "a", "--members", `a=127.0.0.1:${port}:${port + 1}`]
+  const directory = ["--directory", `${temporaryDirectory()}/a`]
+  const program = new URL("busy.ts", import.meta.url).pathname
+  const serve = (disk: string) =>
+    run(["serve", ...flags, ...directory, "--disk", disk], { SYNOD_SECRET: "a secret of some length" }, program)
+  const first = serve("new")
+  await first.printed(/leads/)
+  const answers = Effect.gen(function* () {
+    const { Crash, Fill } = yield* Busy.client
+    return [String(yield* Effect.exit(Crash())), yield* Fill({ count: 1 })]
+  }).pipe(Effect.provide(clientOf(`127.0.0.1:${port + 1}`)), Effect.runPromise)
+  await first.ended
+  await serve("existing").ended
+  serve("existing")
+  expect(await answers).toEqual([expect.stringContaining("its node had ended during an earlier try"), 1])
+})

@@ -83,6 +83,9 @@ export const maxHeaderLength = 100
 /** The id of a batch, and of its write set. */
 export const idOf = ({ number, origin }: Pick<Head, "number" | "origin">): string => `${origin}.${number}`
 
+/** The origin in such an id. */
+export const originIn = (id: string): string => id.slice(0, id.lastIndexOf("."))
+
 const isWriteSet = once(() => Schema.is(compiled(WriteSet)))
 
 const checked = (json: unknown): WriteSet => isWriteSet()(json) ? json : Schema.decodeUnknownSync(WriteSet)(json)

@@ -65,10 +65,17 @@ export const LongRun = Schema.Struct({
   ms: Schema.Natural,
   /** Present if it has exceeded its time limit; see `replica/turns/Overruns.ts`. */
   culprit: Schema.optionalKey(Schema.String),
+  /** Whether it would have ended its node; see `replica/turns/LostRuns.ts`. */
+  isFatal: Schema.optionalKey(Schema.Boolean),
+  /** Present if it was stopped only for a look at the heap: the time for its next try. */
+  nextTryMs: Schema.optionalKey(Schema.Natural),
   /** Names its due row, if that was skipped; see `replica/turns/FutileRuns.ts`. */
   skipped: Schema.optionalKey(Schema.String),
 })
 export type LongRun = typeof LongRun.Type
+
+/** Whether a run has ended by itself. */
+export const hasEnded = ({ culprit, nextTryMs }: LongRun): boolean => culprit === undefined && nextTryMs === undefined
 
 /** The result of a batch. */
 export const WriteSet = Schema.Struct({
@@ -84,7 +91,8 @@ export const WriteSet = Schema.Struct({
   published: Schema.Array(Publication),
   /** Asks other leaders to wait so long for the next batch of this proposer; see `replica/writeSets/TimeLimits.ts`. */
   holdMs: Schema.optionalKey(Schema.Natural),
-  /** It changes no state, so older versions may pass over it. */
+  /** The run that this hold is for, and one that is over. They change no state, so older versions may pass over them. */
+  holdFor: Schema.optionalKey(LongRun),
   longRun: Schema.optionalKey(LongRun),
 })
 export type WriteSet = typeof WriteSet.Type

@@ -16,7 +16,7 @@ import type { Notice } from "../machine/Chain.ts"
 import * as ClusterVersion from "../machine/ClusterVersion.ts"
 import type { Evaluation } from "../machine/Evaluator.ts"
 import type { Limits } from "../machine/limits.ts"
-import type { WriteSet } from "../machine/WriteSet.ts"
+import { hasEnded, type WriteSet } from "../machine/WriteSet.ts"
 import type { Digests } from "../wire/Status.ts"
 import { Applier, type Failure } from "./Applier.ts"
 import type { ClientParts } from "./ClientConnection.ts"
@@ -206,7 +206,9 @@ export class Parts {
     const rows = this.rows = options.rows && new RowKeeper({ ...core, ...options.rows, leader, onReady: onRowsReady })
     const compactor = this.compactor = prepared.compactor({ ...core, rows })
     const onNotice = (notice: Notice) =>
-      this.applier.hasReplayed && (notice._tag === "Late" ? lateStops : longReads).hear(notice)
+      this.applier.hasReplayed
+        ? (notice._tag === "Late" ? lateStops : longReads).hear(notice)
+        : longReads.replay(notice)
     const events = { onInstalled, onAnswered, onNotice }
     const parts = { queue, leader, compactor, rows, rules, commonServices }
     const engine = this.engine = prepared.engine({ ...core, ...events, ...parts })
@@ -296,7 +298,7 @@ export class Parts {
 
   private readonly onInstalled = (writeSet: WriteSet, own: Evaluation | undefined): void => {
     const { head, longRun, services } = writeSet
-    this.observeTime(longRun === undefined || longRun.culprit !== undefined ? 0 : longRun.ms - 1)
+    this.observeTime(longRun !== undefined && hasEnded(longRun) ? longRun.ms - 1 : 0)
     if (head.founding !== undefined) this.identification.observe()
     this.rules.observe()
     this.partition?.installed(writeSet)

@@ -234,9 +234,16 @@ export class Queries {
     if (reading !== undefined) return reading
     this.ran(job, limitMs, false)
     const ofMemory = turns.overruns.noteGrowth(job.runnable, limitMs, this.with.timers.heapGrowth?.())
-    if (ofMemory !== undefined) return this.stopped(job, limitMs, ofMemory)
-    if (limitMs < turns.overruns.allowedMs(job.runnable)) return undefined
+    if (ofMemory !== undefined) return this.stopped(job, limitMs, ofMemory, true)
+    if (limitMs < turns.overruns.allowedMs(job.runnable)) return this.postponed(job, limitMs)
     return mayTryAgain && ms > limitMs + lateMs ? this.within(job, limitMs, false) : this.stopped(job, limitMs)
+  }
+
+  /** If a query was stopped for a look at the heap, its next try needs another notice. */
+  private postponed({ runnable }: Job, ms: number): undefined {
+    const nextTryMs = this.with.turns.overruns.nextTryMs(runnable)
+    if (nextTryMs !== undefined) this.with.longReads.ended(runnable, ms, { nextTryMs })
+    return undefined
   }
 
   private runInto(done: Array<Done>, jobs: ReadonlyArray<Job>, limitMs: number): void {
@@ -288,12 +295,17 @@ export class Queries {
     return { exit, hasToldTime, obstacle, locks, basis }
   }
 
-  private stopped(job: Job, allowedMs: number, defect = defectAfter(allowedMs, job.runnable)): Reading {
+  private stopped(
+    job: Job,
+    allowedMs: number,
+    defect = defectAfter(allowedMs, job.runnable),
+    isFatal = false,
+  ): Reading {
     const { runnable } = job
     const { longReads, turns: { overruns } } = this.with
     const culprit = defect.hadFullLimit ? culpritOf(runnable) : undefined
     if (culprit !== undefined) overruns.add(runnable, culprit)
-    longReads.ended(runnable, allowedMs, culprit)
+    longReads.ended(runnable, allowedMs, culprit === undefined ? undefined : { culprit, isFatal })
     return this.blame(job, defect)
   }
 

@@ -11,6 +11,7 @@
 import { Number } from "effect"
 import type { Notice } from "../../machine/Chain.ts"
 import type { Runnable } from "../../machine/Runnable.ts"
+import type { LongRun } from "../../machine/WriteSet.ts"
 import type { Core } from "../core.ts"
 import { unstoppableMs } from "./Costs.ts"
 import { sendNotice } from "./notices.ts"
@@ -73,17 +74,27 @@ export class LongReads {
     return this.running === undefined ? this.unannouncedLimitOf(runnable) : this.with.turns.overruns.allowedMs(runnable)
   }
 
-  /** Call it after a read that had a time limit of its own. `culprit` is given if it has overrun. */
-  ended(runnable: Runnable, ms: number, culprit?: string): void {
+  /** Call it after a read that had a time limit of its own. `stop` says why it was stopped, if it was. */
+  ended(runnable: Runnable, ms: number, stop?: Pick<LongRun, "culprit" | "isFatal" | "nextTryMs">): void {
     if (this.running !== runnable) return
     this.running = undefined
     // Other nodes may have waited, and must be able to ask first.
     this.become("elsewhere", pauseMs)
-    sendNotice(this.with, { _tag: "Ended", origin: this.with.origin, run: reportOf(runnable, ms, culprit) }, marginMs)
+    const run = { ...reportOf(runnable, ms), ...stop }
+    sendNotice(this.with, { _tag: "Ended", origin: this.with.origin, run }, marginMs)
+  }
+
+  /** Takes a notice that was on the disk. Only the reads that have never ended still matter. */
+  replay({ _tag, origin, run }: Notice): void {
+    const { lostRuns } = this.with.turns.overruns
+    if (_tag === "Begins") lostRuns.begins(origin, run, 0)
+    else if (_tag === "Ended") lostRuns.hear(origin, run)
   }
 
   /** Takes a notice from the log. */
   hear({ _tag, origin, run }: Notice): void {
+    const { lostRuns } = this.with.turns.overruns
+    if (_tag === "Ended") lostRuns.hear(origin, run)
     if (origin === this.with.origin) {
       if (_tag === "Begins" && this.claim === "asked") this.become("here", unusedMs)
       return
@@ -93,6 +104,8 @@ export class LongReads {
     this.lastHeard = text
     if (_tag === "Ended") this.with.turns.hear(run)
     else this.with.turns.costs.note(run, briefMs, false)
+    const wins = _tag === "Begins" && (this.claim === "free" || this.claim === "asked")
+    if (wins) lostRuns.begins(origin, run, run.ms)
     if (_tag === "Begins" && this.claim !== "here") this.become("elsewhere", run.ms + marginMs)
     else if (this.claim === "elsewhere") this.become("free")
   }

@@ -9,6 +9,7 @@
  * A probation ends by itself. For an actor and for retries, the next one lasts twice as long.
  *
  * A run that fills the heap quickly gets only the time that the heap allows, and overruns if it has not ended by then.
+ * If its procedure is suspected of ending nodes, each try gets at most twice the time of the last, with a look at the heap in between.
  *
  * @module
  */
@@ -20,7 +21,8 @@ import { Overrun, type Runnable } from "../../machine/Runnable.ts"
 import type { LongRun } from "../../machine/WriteSet.ts"
 import { maxOverruns } from "../limits.ts"
 import { Recent } from "../Recent.ts"
-import type { Costs } from "./Costs.ts"
+import { type Costs, type Named, slowMs } from "./Costs.ts"
+import { LostRuns } from "./LostRuns.ts"
 
 /** The longest run after which a leader is still sure to lead. It is half an election timeout. */
 export const briefMs = 250
@@ -73,7 +75,7 @@ export const defectAfter = (allowedMs: number, { limitMs, procedure }: Runnable)
     `it was stopped after ${
       inWords(allowedMs)
     }, because an earlier run of ${procedure} had used up its time limit of ` +
-      `${inWords(limitMs)}; look for an endless loop, or give the procedure a longer TimeLimit`,
+      `${inWords(limitMs)}, or its memory; look for an endless loop, or give the procedure a longer TimeLimit`,
     false,
   )
 
@@ -84,6 +86,13 @@ const tooGreedy = (ms: number): Overrun =>
       inWords(Math.round(ms))
     }, because it was filling the node's memory; look for an endless loop, or ` +
       "do less in one run",
+    true,
+  )
+
+const endsNodes = (): Overrun =>
+  new Overrun(
+    "it was stopped, because its node had ended during an earlier try, and not for the first time; look for a loop that " +
+      "fills the memory, or for a crash in native code",
     true,
   )
 
@@ -133,6 +142,7 @@ export const nameOfRun = ({ reason, where }: Pick<Run, "reason" | "where">): str
 
 /** The overruns that one node knows of. */
 export class Overruns {
+  readonly lostRuns: LostRuns
   private readonly quarantined = new Recent<{ readonly defect: Overrun; readonly untilMs: number }>(maxOverruns)
   /** When the last of those ends; `undefined` once it has. */
   private quarantinesEndMs: number | undefined
@@ -150,27 +160,52 @@ export class Overruns {
   constructor(costs: Costs, nowMs: () => number) {
     this.costs = costs
     this.nowMs = nowMs
+    this.lostRuns = new LostRuns(nowMs)
   }
 
   /** How long a run may take. */
   allowedMs(runnable: Runnable): number {
-    const byHeap = this.byHeap.isEmpty ? undefined : this.byHeap.get(`${runnable.procedure} ${runnable.actor}`)
-    return Math.min(
-      this.byRecordMs(runnable),
-      byHeap !== undefined && this.nowMs() < byHeap.untilMs ? byHeap.ms : Infinity,
-    )
+    const safeMs = this.isSuspect(runnable) ? this.ofSuspectMs(runnable) : this.nextTryMs(runnable)
+    return Math.min(this.byRecordMs(runnable), safeMs ?? Infinity)
+  }
+
+  /** The time that the heap allows a run which was stopped lately. */
+  nextTryMs({ actor, procedure }: Named): number | undefined {
+    const byHeap = this.byHeap.isEmpty ? undefined : this.byHeap.get(`${procedure} ${actor}`)
+    return byHeap !== undefined && this.nowMs() < byHeap.untilMs ? byHeap.ms : undefined
+  }
+
+  limitNextTry({ actor, procedure }: Named, ms: number): void {
+    this.byHeap.set(`${procedure} ${actor}`, { ms, untilMs: this.nowMs() + quarantineMs })
   }
 
   /** Notes the part of the free heap that a run had filled when it was stopped. Returns a defect if it must not go further. */
-  noteGrowth({ actor, limitMs, procedure }: Runnable, ms: number, share = 0): Overrun | undefined {
-    const name = `${procedure} ${actor}`
-    const allowedMs = Math.ceil(ms * heapShare.allowed / share)
+  noteGrowth(runnable: Runnable, ms: number, share = 0): Overrun | undefined {
     // A shorter run has shared its time limit with others.
     if (ms < briefMs / 2) return undefined
-    if (share >= heapShare.fatal) return tooGreedy(ms)
-    if (allowedMs < limitMs) this.byHeap.set(name, { ms: allowedMs, untilMs: this.nowMs() + quarantineMs })
-    else this.byHeap.delete(name)
-    return undefined
+    this.byHeap.delete(`${runnable.procedure} ${runnable.actor}`)
+    const defect = share >= heapShare.fatal ? tooGreedy(ms) : this.isToBlame(runnable) ? endsNodes() : undefined
+    const allowedMs = Math.ceil(ms * heapShare.allowed / share)
+    if (defect !== undefined) this.lostRuns.blame(runnable)
+    else if (this.isSuspect(runnable)) this.limitNextTry(runnable, Math.min(allowedMs, Math.ceil(2 * ms)))
+    else if (allowedMs < runnable.limitMs) this.limitNextTry(runnable, allowedMs)
+    return defect
+  }
+
+  /** A quick run gets only a brief time anyway. */
+  private isSuspect(runnable: Runnable): boolean {
+    return this.lostRuns.isSuspect(runnable) && runnable.limitMs < Infinity && this.costs.of(runnable) >= slowMs
+  }
+
+  private isToBlame(runnable: Runnable): boolean {
+    return runnable.allowance !== "full" && this.isSuspect(runnable) && this.lostRuns.isToBlame(runnable)
+  }
+
+  private ofSuspectMs(runnable: Runnable): number {
+    const { costs } = this
+    if (this.isToBlame(runnable)) return briefMs
+    const endedMs = costs.isKnownSlow(runnable) && costs.wasStoppedAfter(runnable) === 0 ? costs.of(runnable) : 0
+    return this.nextTryMs(runnable) ?? Math.max(briefMs, Math.ceil(2 * endedMs))
   }
 
   private byRecordMs(runnable: Runnable): number {

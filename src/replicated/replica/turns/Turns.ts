@@ -13,7 +13,7 @@
 import { Number as Num, Record } from "effect"
 import type { Timers } from "../../../internal/time/Timers.ts"
 import type { Runnable } from "../../machine/Runnable.ts"
-import type { LongRun } from "../../machine/WriteSet.ts"
+import { hasEnded, type LongRun } from "../../machine/WriteSet.ts"
 import { Costs, type Named, slowMs } from "./Costs.ts"
 import { FairQueue } from "./FairQueue.ts"
 import { FutileRuns } from "./FutileRuns.ts"
@@ -240,7 +240,8 @@ export class Turns {
 
   /** Learns from a long run at another node. Clients have waited for that too, so their calls go before any due row. */
   hear(run: LongRun): void {
-    this.ran(run, run.ms, run.culprit === undefined)
+    this.ran(run, run.ms, hasEnded(run))
+    if (run.nextTryMs !== undefined) this.overruns.limitNextTry(run, run.nextTryMs)
     if (run.culprit !== undefined) this.overruns.add(run, run.culprit)
     if (run.skipped !== undefined) this.futileRuns.note(run.skipped)
     if (run.ms >= deposingMs) this.wait(this.accounts.due, 2 * maxGivingWayMs)

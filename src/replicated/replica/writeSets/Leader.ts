@@ -11,7 +11,7 @@ import { Cause, Effect, Option, Schedule, type Schema } from "effect"
 import { knobs } from "../../../internal/knobs.ts"
 import type { ProposeError } from "../../../protocols/ReplicatedLog.ts"
 import type { Entry } from "../../machine/Batch.ts"
-import { idOf, type Link, maxHeaderLength, type Part, toCommands } from "../../machine/Chain.ts"
+import { idOf, type Link, maxHeaderLength, originIn, type Part, toCommands } from "../../machine/Chain.ts"
 import { withWriteSets } from "../../machine/ClusterVersion.ts"
 import type { IsCommon, Suspect, Upkeep } from "../../machine/deploy/Upkeep.ts"
 import type { Evaluation } from "../../machine/Evaluator.ts"
@@ -20,12 +20,12 @@ import type { LongRun, WriteSet } from "../../machine/WriteSet.ts"
 import type { Core } from "../core.ts"
 import { outcomeOf, type RequestQueue, type Unanswered, unavailable, unknown } from "../RequestQueue.ts"
 import type { LateStops } from "../turns/LateStops.ts"
-import { nameOfRun } from "../turns/Overruns.ts"
+import { nameOfRun, reportOf } from "../turns/Overruns.ts"
 import { restMs, sliceMs } from "../turns/Turns.ts"
 import { Agendas, type AwaitedUntil } from "./Agendas.ts"
 import { HeldAnswers, type Proposal } from "./HeldAnswers.ts"
 import { type Plan, Slice } from "./Slice.ts"
-import { TimeLimits } from "./TimeLimits.ts"
+import { type Hold, TimeLimits } from "./TimeLimits.ts"
 
 interface Dependencies extends
   Pick<
@@ -132,8 +132,8 @@ export class Leader {
 
   private proposeNext(working: Working): void {
     const { agendas, evaluator } = working
-    const holdMs = this.limits.holdFor((this.with.queue.slow ?? agendas.slow)?.runnable)
-    if (holdMs !== undefined) return this.askForHold(evaluator, holdMs)
+    const hold = this.limits.holdFor((this.with.queue.slow ?? agendas.slow)?.runnable)
+    if (hold !== undefined) return this.askForHold(evaluator, hold)
     const plan = this.plan(agendas)
     const hasUpkeep = plan._tag === "Quick" && this.doUpkeep(evaluator)
     const slice = this.working === working ? this.sliceFor(working, plan, hasUpkeep) : undefined
@@ -231,12 +231,15 @@ export class Leader {
   // Out of the log.
 
   /** Notes a write set that is decided and installed. `own` is its evaluation, if it is the oldest one in `held`. */
-  installed({ entries, head, holdMs, longRun }: WriteSet, own: Evaluation | undefined): void {
+  installed({ entries, head, holdFor, holdMs, longRun }: WriteSet, own: Evaluation | undefined): void {
     const { held, limits, with: { hasReplayed, origin, turns } } = this
     if (entries > 0 || own === undefined) turns.used("calls", 0)
+    turns.overruns.lostRuns.hear(head.origin, longRun)
     if (own === undefined) {
       this.overtaken()
       if (head.origin === origin) return
+      // This node runs nothing until the result has come, or the hold is over.
+      if (holdFor !== undefined) turns.overruns.lostRuns.begins(head.origin, holdFor, 0)
       // If no result comes, the run may have ended its node. Only a brief try shows whether it fills the heap.
       if (holdMs !== undefined) this.pause(holdMs, () => turns.costs.clear())
       if (longRun !== undefined && hasReplayed()) this.hear(longRun)
@@ -268,6 +271,7 @@ export class Leader {
 
   /** Notes a part in the log that has completed no write set. */
   passed({ id }: Part, { _tag }: Link): void {
+    this.with.turns.overruns.lostRuns.hear(originIn(id), undefined)
     if (_tag === "Skipped") this.drop(id, unknown)
     else if (this.endPause !== undefined) this.pause(marginMs)
   }
@@ -336,10 +340,11 @@ export class Leader {
   }
 
   /** Proposes an empty write set that asks for a hold. */
-  private askForHold(evaluator: LeaderEvaluator, limitMs: number): void {
+  private askForHold(evaluator: LeaderEvaluator, { limitMs, runnable }: Hold): void {
     const { entries: _, ...head } = this.with.queue.take(withWriteSets, evaluator, 0).batch
     const passed = evaluator.pass(head)
-    const evaluation = { ...passed, writeSet: { ...passed.writeSet, holdMs: limitMs + marginMs } }
+    const hold = { holdMs: limitMs + marginMs, ...runnable && { holdFor: reportOf(runnable, limitMs) } }
+    const evaluation = { ...passed, writeSet: { ...passed.writeSet, ...hold } }
     this.submit({ evaluation, requests: [], hasUpkeep: false, isFullOfRows: false })
   }
 

@@ -50,6 +50,8 @@ const tryAgain: Spoiled = { refusal: undefined }
 export interface Hold {
   readonly limitMs: number
   readonly isGranted: boolean
+  /** The run that needs it. */
+  readonly runnable?: Runnable | undefined
 }
 
 const nameOf = ({ actor, cohort, procedure }: Runnable): string => `${procedure} ${actor} ${cohort}`
@@ -73,14 +75,16 @@ export class TimeLimits {
     return this.hold?.isGranted === true
   }
 
-  /** The time for which the leader must ask before its next batch, in which this slow run has its turn. */
-  holdFor(slow: Runnable | undefined): number | undefined {
+  /** The hold for which the leader must ask before its next batch, in which this slow run has its turn. */
+  holdFor(slow: Runnable | undefined): Hold | undefined {
     const { hold, with: { turns } } = this
-    if (hold?.isGranted === false) return hold.limitMs
+    if (hold?.isGranted === false) return hold
     if (slow === undefined || this.isShortTry(slow)) return undefined
     if (turns.costs.of(slow) < longMs && !this.knownLong.get(nameOf(slow))) return undefined
     const limitMs = this.allowedMs(slow) + slackMs
-    return limitMs > Math.max(briefMs + slackMs, hold?.limitMs ?? 0) ? limitMs : undefined
+    return limitMs > Math.max(briefMs + slackMs, hold?.limitMs ?? 0)
+      ? { limitMs, isGranted: false, runnable: slow }
+      : undefined
   }
 
   /** The long run that other nodes have not heard of yet. */
@@ -186,13 +190,13 @@ export class TimeLimits {
     }
     const { afterMs, canWait, runnable } = last
     const ms = limitMs - afterMs
+    this.with.turns.ran(runnable, ms, false)
     const ofMemory = this.with.turns.overruns.noteGrowth(runnable, ms, this.with.timers.heapGrowth?.())
     const allowedMs = this.allowedMs(runnable)
     const isAlone = this.holdsLog || this.isPlanned(last, plan)
-    this.with.turns.ran(runnable, ms, false)
     this.restAfter(last, plan)
     if (ms >= longMs) this.knownLong.set(nameOf(runnable), true)
-    if (ofMemory !== undefined) return this.overran(last, ms, ofMemory)
+    if (ofMemory !== undefined) return this.overran(last, ms, ofMemory, true)
     // A first stop may be the fault of a busy machine.
     const isAtFault = ms >= nearly * allowedMs && (isAlone || allowedMs < runnable.limitMs)
     if (isAtFault && !this.excuses(last.run, elapsedMs - limitMs)) {
@@ -201,7 +205,13 @@ export class TimeLimits {
     }
     if (canWait && !isAlone && this.with.turns.isSlow(runnable)) return tryAgain
     if (canWait && ms >= longMs && !this.holdsLog) return tryAgain
-    return this.need(Math.ceil(2 * afterMs) + allowedMs + slackMs)
+    const nextTryMs = this.with.turns.overruns.nextTryMs(runnable)
+    if (!canWait || ms < longMs || nextTryMs === undefined) {
+      return this.need(Math.ceil(2 * afterMs) + allowedMs + slackMs, runnable)
+    }
+    // This node may have lost the lead, so its next batch ends the hold, and tells the next leader.
+    this.longRun = { ...reportOf(runnable, ms), nextTryMs }
+    return tryAgain
   }
 
   /** If a stop has come very late, the whole process may have been paused. So the run gets one more try. */
@@ -211,16 +221,16 @@ export class TimeLimits {
     return true
   }
 
-  private need(limitMs: number): Spoiled {
-    this.hold = { limitMs, isGranted: false }
+  private need(limitMs: number, runnable?: Runnable): Spoiled {
+    this.hold = { limitMs, isGranted: false, runnable }
     return tryAgain
   }
 
-  private overran({ run, runnable }: Timed, allowedMs: number, defect: Overrun): Spoiled {
+  private overran({ run, runnable }: Timed, allowedMs: number, defect: Overrun, isFatal = false): Spoiled {
     if (defect.hadFullLimit) {
       const culprit = culpritOf(runnable)
       this.with.turns.overruns.add(runnable, culprit)
-      this.longRun = reportOf(runnable, allowedMs, culprit)
+      this.longRun = { ...reportOf(runnable, allowedMs, culprit), ...isFatal && { isFatal } }
     }
     return this.blame([run], defect)
   }

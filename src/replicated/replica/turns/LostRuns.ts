@@ -1,0 +1,71 @@
+/**
+ * Finds the runs that end their node, as by filling its heap late. No host lets another thread stop a run for its memory.
+ *
+ * The log announces each long run. If its process is not heard of again, the run is *lost*. One loss is usually an ordinary crash,
+ * so it only makes the procedure a suspect. After a second one, the lost runs are to blame. A node that restarts reads all of this from its log.
+ *
+ * @module
+ */
+import type { LongRun } from "../../machine/WriteSet.ts"
+
+/** It outlasts the longest probation. */
+const rememberedMs = 2 * 3_600_000
+
+type Named = Pick<LongRun, "procedure" | "actor">
+
+interface Loss {
+  readonly procedure: string
+  /** `undefined` once the run has been blamed. */
+  readonly actor: string | undefined
+  readonly fromMs: number
+}
+
+export class LostRuns {
+  /** By the origin of the process, or by the procedure once a run has been blamed. */
+  private readonly losses = new Map<string, Loss>()
+  private readonly nowMs: () => number
+
+  constructor(nowMs: () => number) {
+    this.nowMs = nowMs
+  }
+
+  /** Notes that another process begins a run. That counts as lost after this time. */
+  begins(origin: string, { actor, procedure }: Named, withinMs: number): void {
+    this.losses.set(origin, { procedure, actor, fromMs: this.nowMs() + withinMs })
+  }
+
+  /** Notes that a process lives, and its report of a long run if it has one. */
+  hear(origin: string, run: LongRun | undefined): void {
+    if (this.losses.size > 0) this.losses.delete(origin)
+    if (run === undefined || run.nextTryMs !== undefined) return
+    if (run.isFatal === true) this.blame(run)
+    else this.forget(run)
+  }
+
+  /** Notes that a run would end its node. That counts as one loss for its procedure. */
+  blame(run: Named): void {
+    this.forget(run)
+    this.losses.set(run.procedure, { procedure: run.procedure, actor: undefined, fromMs: this.nowMs() })
+  }
+
+  isSuspect({ procedure }: Named): boolean {
+    return this.losses.size > 0 && this.lossesOf(procedure).length > 0
+  }
+
+  isToBlame({ actor, procedure }: Named): boolean {
+    const losses = this.lossesOf(procedure)
+    return losses.length > 1 && losses.some((loss) => loss.actor === actor)
+  }
+
+  private forget({ actor, procedure }: Named): void {
+    for (const [name, loss] of this.losses) {
+      if (loss.procedure === procedure && loss.actor === actor) this.losses.delete(name)
+    }
+  }
+
+  private lossesOf(procedure: string): ReadonlyArray<Loss> {
+    const nowMs = this.nowMs()
+    for (const [name, { fromMs }] of this.losses) if (nowMs > fromMs + rememberedMs) this.losses.delete(name)
+    return [...this.losses.values()].filter((loss) => loss.procedure === procedure && loss.fromMs <= nowMs)
+  }
+}
