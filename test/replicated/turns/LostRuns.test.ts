@@ -26,8 +26,9 @@ const triesOf = (turns: Turns, run: Runnable, heapShareAt = (_ms: number) => 0) 
 
 const doubling = [250, 500, 1000, 2000, 4000, 5000]
 
-it("after one loss, the tries of that procedure double up to its time limit", () => {
+it("after one loss, the tries of that run double up to its time limit, and no others", () => {
   expect(triesOf(afterLosses("a"), ann)).toEqual(doubling)
+  expect(triesOf(afterLosses("a"), bob)).toEqual([250, 5000])
   expect(triesOf(afterLosses("a"), { ...ann, procedure: "Room.Join" })).toEqual([250, 5000])
 })
 
@@ -50,7 +51,7 @@ it.for([["its process is heard of", "a", undefined], ["its run ends elsewhere", 
   ([, origin, report]) => {
     const turns = afterLosses("a")
     turns.overruns.lostRuns.hear(origin, report)
-    expect(triesOf(turns, bob)).toEqual([250, 5000])
+    expect(triesOf(turns, ann)).toEqual([250, 5000])
   },
 )
 
@@ -62,4 +63,10 @@ it("the next leader goes on with the tries where the last one has stopped", () =
 
 it("quick runs of a suspect keep their time limit", () => {
   expect(afterLosses("a", "b").overruns.allowedMs(bob)).toBe(5000)
+})
+
+it("one loss each of two actors blames neither", () => {
+  const turns = afterLosses("a")
+  turns.overruns.lostRuns.begins("b", bob, 0)
+  expect([triesOf(turns, ann), triesOf(turns, bob)]).toEqual([doubling, doubling])
 })

@@ -351,3 +351,24 @@ it.effect("requests for a slow actor that time out hold up no others of their cl
     const reads = yield* Effect.replicateEffect(Effect.delay(Effect.timed(at("healthy").Weigh({ ms: 0 })), 500), 60)
     expect(Math.max(...reads.map(([took]) => Duration.toMillis(took)))).toBeLessThan(300)
   }).pipe(Effect.scoped, onCluster))
+
+it.effect.each([1, 2, 3, 4, 5, 6])(
+  "a long message whose leader crashes takes effect once, and others wait for its hold once (seed %i)",
+  (seed) =>
+    Effect.gen(function* () {
+      const [cluster, at] = [yield* TestCluster, yield* Mill.client]
+      const leader = yield* cluster.leader
+      yield* at("long").Later({ ms: 2500 })
+      yield* Effect.delay(cluster.crash(leader), "1 second")
+      yield* cluster.restart(leader)
+      const waits = yield* Effect.replicateEffect(
+        Effect.timed(Effect.delay(at("healthy").Pour({ length: 1 }), 100)),
+        100,
+      )
+      expect(waits.filter(([took]) => Duration.toMillis(took) > 3000)).toHaveLength(1)
+      expect(yield* at("long").Weigh({ ms: 0 })).toBe(1)
+    }).pipe(
+      Effect.provide(TestCluster.layer({ services: [server], timeLimits: true, seed })),
+      Effect.provideService(References.MinimumLogLevel, "None"),
+    ),
+)

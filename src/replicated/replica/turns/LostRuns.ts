@@ -2,7 +2,8 @@
  * Finds the runs that end their node, as by filling its heap late. No host lets another thread stop a run for its memory.
  *
  * The log announces each long run. If its process is not heard of again, the run is *lost*. One loss is usually an ordinary crash,
- * so it only makes the procedure a suspect. After a second one, the lost runs are to blame. A node that restarts reads all of this from its log.
+ * so it only makes that actor a suspect. After a second one, it is to blame. A burst may have another actor at each loss, so several
+ * recent losses count against the whole procedure. A node that restarts reads all of this from its log.
  *
  * @module
  */
@@ -10,6 +11,9 @@ import type { LongRun } from "../../machine/WriteSet.ts"
 
 /** It outlasts the longest probation. */
 const rememberedMs = 2 * 3_600_000
+
+/** So many recent losses of other actors count as one of its own. */
+const ofBurst = { losses: 2, withinMs: 60_000 }
 
 type Named = Pick<LongRun, "procedure" | "actor">
 
@@ -48,13 +52,20 @@ export class LostRuns {
     this.losses.set(run.procedure, { procedure: run.procedure, actor: undefined, fromMs: this.nowMs() })
   }
 
-  isSuspect({ procedure }: Named): boolean {
-    return this.losses.size > 0 && this.lossesOf(procedure).length > 0
+  isSuspect(run: Named): boolean {
+    return this.losses.size > 0 && this.countAgainst(run) > 0
   }
 
-  isToBlame({ actor, procedure }: Named): boolean {
+  isToBlame(run: Named): boolean {
+    return this.countAgainst(run) > 1
+  }
+
+  private countAgainst({ actor, procedure }: Named): number {
     const losses = this.lossesOf(procedure)
-    return losses.length > 1 && losses.some((loss) => loss.actor === actor)
+    const others = losses.filter((loss) => loss.actor !== actor)
+    const recent = others.filter(({ fromMs }) => this.nowMs() < fromMs + ofBurst.withinMs)
+    const isWidespread = recent.length >= ofBurst.losses || others.some((loss) => loss.actor === undefined)
+    return losses.length - others.length + Number(isWidespread)
   }
 
   private forget({ actor, procedure }: Named): void {

@@ -9,7 +9,7 @@
  * A probation ends by itself. For an actor and for retries, the next one lasts twice as long.
  *
  * A run that fills the heap quickly gets only the time that the heap allows, and overruns if it has not ended by then.
- * If its procedure is suspected of ending nodes, each try gets at most twice the time of the last, with a look at the heap in between.
+ * If it is suspected of ending nodes, each try gets at most twice the time of the last, with a look at the heap in between.
  *
  * @module
  */

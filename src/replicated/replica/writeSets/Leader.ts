@@ -232,16 +232,14 @@ export class Leader {
 
   /** Notes a write set that is decided and installed. `own` is its evaluation, if it is the oldest one in `held`. */
   installed({ entries, head, holdFor, holdMs, longRun }: WriteSet, own: Evaluation | undefined): void {
-    const { held, limits, with: { hasReplayed, origin, turns } } = this
+    const { held, with: { hasReplayed, origin, turns } } = this
     if (entries > 0 || own === undefined) turns.used("calls", 0)
     turns.overruns.lostRuns.hear(head.origin, longRun)
     if (own === undefined) {
       this.overtaken()
-      if (head.origin === origin) return
-      // This node runs nothing until the result has come, or the hold is over.
-      if (holdFor !== undefined) turns.overruns.lostRuns.begins(head.origin, holdFor, 0)
-      // If no result comes, the run may have ended its node. Only a brief try shows whether it fills the heap.
-      if (holdMs !== undefined) this.pause(holdMs, () => turns.costs.clear())
+      // It may have given up a hold that has counted after all. The others wait for its next batch even so.
+      if (head.origin === origin) return this.takeHold(holdMs)
+      if (holdMs !== undefined) this.awaitHolder(head.origin, holdMs, holdFor)
       if (longRun !== undefined && hasReplayed()) this.hear(longRun)
       return
     }
@@ -250,10 +248,25 @@ export class Leader {
     if (held.oldest !== undefined) turns.installed(turns.nowMs() - held.oldest.sinceMs, held.oldest.isFullOfRows)
     held.release()
     if (held.size === 0) turns.endSending()
+    this.takeHold(holdMs)
+  }
+
+  private takeHold(holdMs: number | undefined): void {
     if (holdMs === undefined) return
-    limits.hold = { limitMs: holdMs - marginMs, isGranted: true }
+    this.limits.hold = { limitMs: holdMs - marginMs, isGranted: true }
     // The answers that have just been released must leave first.
     this.pause(restMs)
+  }
+
+  /** If no result comes, the run may have ended its node. Only a brief try shows whether it fills the heap. */
+  private awaitHolder(holder: string, holdMs: number, run: LongRun | undefined): void {
+    const { fork, turns } = this.with
+    if (run !== undefined) turns.overruns.lostRuns.begins(holder, run, 0)
+    this.pause(holdMs, () => {
+      turns.costs.clear()
+      if (run === undefined) return
+      fork(Effect.logWarning(`a run of ${run.procedure} for ${run.actor} was lost: its node has ended, or is cut off`))
+    })
   }
 
   private hear(run: LongRun): void {
