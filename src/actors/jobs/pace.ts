@@ -29,6 +29,8 @@ class Pace {
   private pausesUntilMs = -Infinity
   /** From when the timer counts as late; `undefined` if none is set. */
   private lateFromMs: number | undefined
+  /** The fibers that have used up a slice. The first one has a timer, or is running. */
+  private readonly resting: Array<() => void> = []
   private readonly clock: Clock.Clock
 
   constructor(clock: Clock.Clock) {
@@ -46,6 +48,21 @@ class Pace {
       this.lateFromMs = undefined
     })
     return 0
+  }
+
+  /** Queues a fiber that has used up its slice. They go on one at a time, so others wait for one step, and not for one of each. */
+  rest(resume: () => void, after: After): void {
+    if (this.resting.push(resume) === 1) this.resumeNext(restMs, after)
+  }
+
+  private resumeNext(delayMs: number, after: After): void {
+    after(delayMs, () => {
+      const ms = this.waitMs(after)
+      if (ms > 0) return this.resumeNext(ms, after)
+      this.resting[0]?.()
+      this.resting.shift()
+      if (this.resting.length > 0) this.resumeNext(restMs, after)
+    })
   }
 
   /** Counts the block that has just ended, if any. Returns the time. */
@@ -79,8 +96,11 @@ const schedulerIn = (context: Context.Context<never>): Scheduler.Scheduler => {
   }
   const isSliceOver = (): boolean => needsRest ||= monotonicMs(clock) - resumedMs >= sliceMs
   const whenFree = (task: () => void) => (): void => {
-    const ms = needsRest ? restMs : waitMs()
-    needsRest = false
+    if (needsRest) {
+      needsRest = false
+      return pace.rest(whenFree(task), after)
+    }
+    const ms = waitMs()
     if (ms > 0) after(ms, whenFree(task))
     else task()
   }

@@ -26,3 +26,24 @@ inCluster("an attempt of many short steps keeps its lease, and lets other jobs p
   yield* Effect.sleep("60 seconds")
   expect([(yield* textsOf("ann")).length, steps.events.filter((event) => !event.endsWith(" 1"))]).toEqual([2, []])
 }, { services: reporting(steps.job) })
+
+const coarse = probe(
+  (text) =>
+    Effect.forEach(
+      Array(text === "waits" ? 5 : 20),
+      () => text === "waits" ? Effect.sleep(1) : Effect.sync(() => busyFor(100)),
+      { discard: true },
+    ),
+  { concurrency: 17 },
+)
+
+inCluster(
+  "beside many attempts that compute, another one waits for single steps, and not for whole rounds",
+  function* () {
+    yield* coarse.enqueue([..."abcdefghijklmnop"])
+    yield* Effect.delay(coarse.enqueue(["waits"]), "5 seconds")
+    yield* Effect.sleep("2500 millis")
+    expect(yield* textsOf("ann")).toHaveLength(1)
+  },
+  { services: reporting(coarse.job) },
+)
