@@ -15,7 +15,7 @@ import {
   Option,
   Result,
   Schedule,
-  type Scope,
+  Scope,
 } from "effect"
 import { logSafely } from "../../internal/logging.ts"
 import { messageOf } from "../../internal/messageOf.ts"
@@ -68,8 +68,9 @@ const abandonedAfter =
           }),
     )
 
-const blocked = "ends, because it has stood still for too long while a job ran; look for an endless loop in " +
-  'the jobs that "synod queues list" shows with a lost attempt, or lower their "concurrency" if they block'
+const blocked =
+  "ends, because it has stood still for too long while a job ran, or after one; look for an endless loop in " +
+  'the jobs that "synod queues list" shows with a lost attempt, or behind a forgotten await. Lower "concurrency" if jobs block'
 
 /** An attempt that blocks cannot be interrupted. A node has more to lose than a worker, so it waits for the whole timeout. */
 const limitBlocking = ({ timeout }: Work): Effect.Effect<void, never, Scope.Scope> =>
@@ -77,6 +78,15 @@ const limitBlocking = ({ timeout }: Work): Effect.Effect<void, never, Scope.Scop
     if (command === undefined) return Effect.void
     return limitStalls(command === "work" ? leaseMs : Math.max(leaseMs, Duration.toMillis(timeout)), blocked)
   })
+
+/** A node may stand still for so long between its attempts. */
+const maxNodeStallMs = 60_000
+
+/** A promise that an attempt has not awaited may block at any later time. */
+const limitLateBlocking: Effect.Effect<void, never, Scope.Scope> = Effect.flatMap(HostCommand, (command) => {
+  if (command === undefined) return Effect.void
+  return limitStalls(command === "work" ? leaseMs : maxNodeStallMs, blocked, "fallback")
+})
 
 /** A message with those of its causes. A failed `fetch` has its reason only there. */
 const withCauses = (error: unknown, depth = 3): string =>
@@ -117,16 +127,20 @@ export class Runner {
   isOutdated = false
   private readonly retries: Retries
   private readonly attempts: FiberSet.FiberSet<void, never>
+  /** Limits stalls from the first attempt on. */
+  private readonly watch: Effect.Effect<void>
 
   /** When the scope closes, the attempts are interrupted, and their jobs are free for other workers at once. */
   static readonly make: (work: Work) => Effect.Effect<Runner, never, Scope.Scope> = Effect.fnUntraced(function* (work) {
     yield* catchStrays
     // This starts the watching thread now. Starting it with the first attempt would hold up calls.
     yield* Effect.scoped(limitBlocking(work))
-    return new Runner(work, yield* Trials.ofProcess, yield* FiberSet.make<void, never>())
+    const watch = yield* Effect.cached(Scope.provide(limitLateBlocking, yield* Effect.scope))
+    return new Runner(work, yield* Trials.ofProcess, yield* FiberSet.make<void, never>(), watch)
   })
 
-  private constructor(work: Work, trials: Trials, attempts: Runner["attempts"]) {
+  private constructor(work: Work, trials: Trials, attempts: Runner["attempts"], watch: Effect.Effect<void>) {
+    this.watch = watch
     this.work = work
     this.trials = trials
     this.retries = new Retries(work.retry)
@@ -143,7 +157,7 @@ export class Runner {
     const attempt = this.trials.run(this.perform(job, lease, onEnd), isTrial ? lease.acquit : undefined)
     const { entry: [actor], id } = job.held
     const started = FiberSet.run(this.attempts, Effect.annotateLogs(attempt, { job: this.work.name, id, actor }))
-    return Effect.map(started, (fiber) => {
+    return Effect.map(Effect.andThen(Effect.uninterruptible(this.watch), started), (fiber) => {
       this.intake.began()
       fiber.addObserver(() => this.intake.ended())
       return fiber

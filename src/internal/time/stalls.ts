@@ -35,8 +35,9 @@ const program = `
 /** Set once the thread has started. */
 let shared: Int32Array | undefined
 
-/** The limits that are in force, and how many scopes have each. */
-const limits = new Map<number, number>()
+/** The limits that are in force, and how many scopes have each. A fallback counts only while there is no other. */
+const limits = { usual: new Map<number, number>(), fallback: new Map<number, number>() }
+type Rank = keyof typeof limits
 
 let isChild = false
 
@@ -53,21 +54,26 @@ const start = (problem: string): Int32Array => {
   return cells
 }
 
-const count = (ticks: number, change: 1 | -1, problem: string): void => {
-  const scopes = (limits.get(ticks) ?? 0) + change
-  if (scopes === 0) limits.delete(ticks)
-  else limits.set(ticks, scopes)
-  Atomics.store(shared ??= start(problem), limit, limits.size === 0 ? noLimit : Math.max(...limits.keys()))
+const count = (rank: Rank, ticks: number, change: 1 | -1, problem: string): void => {
+  const scopes = (limits[rank].get(ticks) ?? 0) + change
+  if (scopes === 0) limits[rank].delete(ticks)
+  else limits[rank].set(ticks, scopes)
+  const active = limits.usual.size > 0 ? limits.usual : limits.fallback
+  Atomics.store(shared ??= start(problem), limit, active.size === 0 ? noLimit : Math.max(...active.keys()))
 }
 
 /** Until the scope closes, a longer stall ends the process, unless a debugger may be its cause. Of several limits, the longest counts. */
-export const limitStalls = (limitMs: number, problem: string): Effect.Effect<void, never, Scope.Scope> =>
+export const limitStalls = (
+  limitMs: number,
+  problem: string,
+  rank: Rank = "usual",
+): Effect.Effect<void, never, Scope.Scope> =>
   Effect.suspend(() => {
     if (builtin("node:inspector").url() !== undefined) return Effect.void
     const ticks = Math.min(Math.ceil(limitMs / tickMs) + 1, noLimit)
     return Effect.acquireRelease(
-      Effect.sync(() => count(ticks, 1, problem)),
-      () => Effect.sync(() => count(ticks, -1, problem)),
+      Effect.sync(() => count(rank, ticks, 1, problem)),
+      () => Effect.sync(() => count(rank, ticks, -1, problem)),
     )
   })
 

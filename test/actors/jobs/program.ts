@@ -38,6 +38,7 @@ const Task = Job.make("Task", {
     if (text === "exits by Deno") return Deno.exit(3)
     if (text === "exits with 0") return process.exit(0)
     if (text === "hangs") bugs.blocks?.(text)
+    if (text === "hangs later") return void setTimeout(() => bugs.blocks?.(text), 1)
     if (text === "quick" || attempt > 1) return
     yield* Effect.sleep(1)
     bugs[text]?.(text)

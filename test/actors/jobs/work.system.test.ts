@@ -103,6 +103,14 @@ it("an attempt that blocks ends a worker, or a node after its timeout, and the n
   await apart.node.printed(/blocks: done/)
 })
 
+it("code that blocks after its attempt has ended still ends its worker", async () => {
+  const { address, give } = await startNode({ SYNOD_WORKERS: "none" })
+  const worker = run(["work", "--nodes", address], {}, program)
+  await give("hangs later")
+  await worker.ended
+  expect(worker.lines.at(-1)).toMatch(/behind a forgotten await/)
+})
+
 it("a worker without the token fails although an actor is open, and with it the lists are whole", async () => {
   const token = "a-token-for-all-clients"
   const { address } = await startNode({
