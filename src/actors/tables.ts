@@ -108,6 +108,7 @@ export const share = (keys: ActorKeys, own: Schema.Top, what: string): Shared =>
     unique: all(options.unique),
     protected: options.protected === true,
   })
+  definedBy(table).ownerLength = Math.max(1, keys.fields.length)
   return { ...wrapping, table, keyOf: options.key }
 }
 

@@ -2,7 +2,7 @@
 import { expect, it } from "@effect/vitest"
 import { Effect, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
-import { Actor, Job, type ReplicatedService } from "@synod/synod"
+import { Actor, Job, type ReplicatedService, Table } from "@synod/synod"
 import { TestCluster } from "@synod/synod/testing"
 import { preflight } from "../../src/replicated/machine/deploy/preflight.ts"
 import { compile } from "../../src/replicated/machine/Procedure.ts"
@@ -32,6 +32,24 @@ inCluster("a state that was a plain value is not read as an empty struct", funct
   yield* deploy([room([], { state, initial: {}, indexes: {} }), inbox()])
   expect(yield* defectOf(run((room) => room.state))).toContain("was stored as a plain value")
 }, { services: [room([], { state: Schema.Int, initial: 0, indexes: {} }), inbox()] })
+
+inCluster("a row that an index cannot place stops that index only for its own actor", function* () {
+  const by = ({ by }: { by: string }) => by === "odd" ? NaN : by
+  const lines = Table.schema(Schema.Struct({ id: Schema.String, by: Schema.String }), {
+    key: ({ id }) => id,
+    indexes: { by },
+    unique: { once: by },
+  })
+  const use = (name: string) =>
+    run(
+      (room) => Effect.andThen(room.lines.set({ id: "b", by: "ann" }), room.lines.count({ index: "by" })),
+      { ...hall, name },
+    )
+  for (const name of ["b", "d"]) yield* run((room) => room.lines.set({ id: "a", by: "odd" }), { ...hall, name })
+  yield* (yield* TestCluster).deploy([room([], { tables: { lines } }), inbox()])
+  expect(yield* Effect.forEach(["a", "c", "e"], use)).toEqual([1, 1, 1])
+  for (const name of ["b", "d"]) expect(yield* defectOf(use(name))).toContain(`"${name}","a"`)
+})
 
 const findingsOf = (bench: Bench, ...services: ReadonlyArray<ReplicatedService.Any>) => {
   const source = { parts: bench.image, stores: new Stores(new MemoryEngine(Effect.void)) }

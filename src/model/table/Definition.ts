@@ -120,6 +120,8 @@ export class Definition {
   /** Whether an operator may only read it. */
   readonly isProtected: boolean
   readonly options: Options
+  /** A row's key and its keys in all indexes begin with so many equal parts, which name its owner. Its maker may set this. */
+  ownerLength = 0
 
   constructor(row: SchemaAST.AST, options: Options) {
     const { indexes = {}, key, unique = {}, weight = () => 1 } = options

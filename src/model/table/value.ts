@@ -184,11 +184,11 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
     return Object.hasOwn(this.#rows.header.built, name)
   }
 
-  /** Throws if an index is not complete, or if a row could belong anywhere in it. */
-  require(index: string): void {
+  /** Throws if an index is not complete, or if it lacks a row that could belong among the keys with this prefix. */
+  require(index: string, prefix?: Key): void {
     this.#requireBuilt(index)
     if (this.#source?.withUnplaced.includes(index) !== true) return
-    const key = this.#rows.contents.first(spanOf({ index: unplacedIn(index) }))?.key
+    const key = this.#firstUnplaced(index, this.#ownerIn(prefix))
     const row = key === undefined ? undefined : this.#rows.get(key)
     if (key !== undefined && row !== undefined) this.#source.misses(index, key, row)
   }
@@ -205,7 +205,7 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
    */
   holderOf(index: string, indexKey: Key, before: Row | undefined, rows: Rows = this.#rows): Key | undefined {
     if (this.#source?.withUnplaced.includes(index) && before?.keyIn(unplacedIn(index))) this.#requireBuilt(index)
-    else this.require(index)
+    else this.require(index, indexKey)
     this.consulted({ index, equals: indexKey })
     return rows.contents.first(spanAt(index, indexKey))?.key
   }
@@ -369,8 +369,22 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
 
   /** Throws if the span names an index that the table lacks, or that is not complete. */
   #checked(span: Span): Span {
-    if (span.index !== undefined) this.require(this.#definition.index(span.index).name)
+    const { index, range } = span
+    if (index !== undefined) this.require(this.#definition.index(index).name, range.equals ?? range.prefix)
     return span
+  }
+
+  #ownerIn(key: Key | undefined): Key | undefined {
+    const { ownerLength } = this.#definition
+    if (ownerLength === 0 || !isTuple(key) || key.length < ownerLength) return undefined
+    return [key[0], ...key.slice(1, ownerLength)]
+  }
+
+  /** The key of the first row that an index lacks: of this owner, or of any. */
+  #firstUnplaced(index: string, owner: Key | undefined): Key | undefined {
+    const after = owner === undefined ? undefined : [true, owner] as const
+    const key = this.#rows.contents.first(spanOf({ index: unplacedIn(index), after }))?.key
+    return owner === undefined || isSame(this.#ownerIn(key), owner) ? key : undefined
   }
 
   #requireBuilt(index: string): void {
