@@ -142,6 +142,9 @@ describe("A handler that takes long", () => {
     },
   })
 
+  /** The request for a hold names the service too. */
+  const isResult = (command: unknown) => String(command).includes("Slow") && !String(command).includes("holdMs")
+
   /** Timers that discard a run whose handler has said that it needs longer. The system tests stop real loops. */
   const timed = Effect.updateService(Timers, (timers): Timers => ({
     ...timers,
@@ -155,7 +158,7 @@ describe("A handler that takes long", () => {
     Effect.gen(function* () {
       let losses = 1
       const propose: ReplicatedLogService["propose"] = (command) =>
-        String(command).includes("Slow") && losses-- > 0 ? Effect.never : log.propose(command)
+        isResult(command) && losses-- > 0 ? Effect.never : log.propose(command)
       const client = yield* timed(scriptedOn({ ...log, propose }, { services: [Slow] }))
       const answer = Effect.timeout(client.call(yield* client.open, 0, "Slow.Take", { ms: 1000 }), "2 seconds")
       expect(valueOf(yield* answer)).toBe(1)
@@ -165,7 +168,7 @@ describe("A handler that takes long", () => {
     Effect.gen(function* () {
       const services = [Slow, Counter]
       const late: ReplicatedLogService["propose"] = (command) =>
-        Effect.delay(log.propose(command), String(command).includes("Slow") ? 1000 : 0)
+        Effect.delay(log.propose(command), isResult(command) ? 1000 : 0)
       const [holder, successor] = [
         yield* timed(scriptedOn({ ...log, propose: late }, { services })),
         yield* scriptedOn(log, { services }),
