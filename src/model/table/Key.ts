@@ -20,7 +20,7 @@ const isPart = (value: unknown): value is Part =>
 /** Whether a key has several parts. */
 export const isTuple = (key: Key | undefined): key is Extract<Key, object> => Array.isArray(key)
 
-/** Returns a key. Throws if it is none: a single NaN would break the order of a whole table. */
+/** Returns a key. Throws if it is invalid: a single NaN would break the order of a whole table. */
 export const checked = (key: Key, what: string): Key => {
   if (isPart(key) || (Array.isArray(key) && key.length > 0 && key.every(isPart))) return key
   throw new TypeError(

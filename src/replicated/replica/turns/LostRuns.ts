@@ -1,5 +1,5 @@
 /**
- * Finds the runs that end their node, as by filling its heap late. No host lets another thread stop a run for its memory.
+ * Finds the runs that end their node, for example by filling its heap late. On Deno, only a timeout can stop a run.
  *
  * The log announces each long run. If its process is not heard of again, the run is *lost*. One loss is usually an ordinary crash,
  * so it only makes that actor a suspect. After a second one, it is to blame. A burst may have another actor at each loss, so several
@@ -12,7 +12,7 @@ import type { LongRun } from "../../machine/WriteSet.ts"
 /** It outlasts the longest probation. */
 const rememberedMs = 2 * 3_600_000
 
-/** So many recent losses of other actors count as one of its own. */
+/** So many recent losses of other actors count as one loss of the actor itself. */
 const ofBurst = { losses: 2, withinMs: 60_000 }
 
 type Named = Pick<LongRun, "procedure" | "actor">

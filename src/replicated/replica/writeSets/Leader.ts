@@ -237,7 +237,7 @@ export class Leader {
     turns.overruns.lostRuns.hear(head.origin, longRun)
     if (own === undefined) {
       this.overtaken()
-      // It may have given up a hold that has counted after all. The others wait for its next batch even so.
+      // A hold that this node gave up may still reach the log. The others then wait for its next batch.
       if (head.origin === origin) return this.takeHold(holdMs)
       if (holdMs !== undefined) this.awaitHolder(head.origin, holdMs, holdFor)
       if (longRun !== undefined && hasReplayed()) this.hear(longRun)
