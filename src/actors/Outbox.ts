@@ -25,8 +25,8 @@ export type Kind = typeof Kind.Type
 const Fault = Schema.Struct({
   attempts: Schema.Natural,
   error: Schema.String,
-  /** The time for its next try: short after it has used up its limit, and full if an operator has asked for that try. */
-  allowance: Schema.optionalKey(Schema.Literals(["short", "full"])),
+  /** The time for its next try: none if it ends processes, short after it has used up its limit, and full if an operator has asked. */
+  allowance: Schema.optionalKey(Schema.Literals(["none", "short", "full"])),
 })
 
 /** The stored form of a message, a timer or a job. `variantOf` tells them apart. */

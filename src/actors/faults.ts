@@ -47,7 +47,7 @@ export function* awaitRoom(
 
 /** Lists an entry whose handler was stopped. One that has had its whole time limit must not cost others that again. */
 export function* stopped(outbox: Outbox.Outbox, entry: Outbox.Entry, stop: Stop, now: Now): Program<Outbox.Outbox> {
-  const earlier = entry.fault?.allowance === "short" ? entry.fault : undefined
+  const earlier = entry.fault?.allowance === "short" && !stop.endsProcess ? entry.fault : undefined
   const listed = yield* backOff(
     outbox,
     entry,
@@ -55,7 +55,7 @@ export function* stopped(outbox: Outbox.Outbox, entry: Outbox.Entry, stop: Stop,
     now,
   )
   if (!stop.hadFullLimit && earlier === undefined) return listed
-  return Table.modify(listed, Outbox.keyOf(entry), (faulty) => allowing(faulty, "short"))
+  return Table.modify(listed, Outbox.keyOf(entry), (faulty) => allowing(faulty, stop.endsProcess ? "none" : "short"))
 }
 
 /** Sets the time for the next try of a faulty entry. */

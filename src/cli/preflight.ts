@@ -6,6 +6,7 @@
 import { Data, Effect, Result } from "effect"
 import { counted } from "../internal/counted.ts"
 import { rest } from "../internal/time/rest.ts"
+import { Timers } from "../internal/time/Timers.ts"
 import * as Log from "../model/Log.ts"
 import { Slot } from "../model/Slot.ts"
 import { allPropose } from "../protocols/Claims.ts"
@@ -13,7 +14,7 @@ import type { Decided } from "../protocols/log/Engine.ts"
 import { ReplicatedClient } from "../replicated/client/ReplicatedClient.ts"
 import { type Finding, type Preflight, preflight } from "../replicated/machine/deploy/preflight.ts"
 import type { Room } from "../replicated/machine/deploy/room.ts"
-import { inSlices } from "../replicated/replica/core.ts"
+import { inSlices, watchdogOf } from "../replicated/replica/core.ts"
 import type { Status } from "../replicated/wire/messages.ts"
 import { MaxMemoryBytes } from "../serve/limits.ts"
 import type { Access } from "./backup.ts"
@@ -68,8 +69,9 @@ const roomOf = (nodes: ReadonlyArray<Status>): Effect.Effect<Room> =>
 const inspect = Effect.fnUntraced(function* ({ slots, snapshot: { end, parts } }: Decided, room: Room) {
   const program = yield* Effect.mapError(ownProgram, ({ problem }) => new NotChecked({ problem }))
   const snapshot = end === 0 ? undefined : { parts, stores: yield* Effect.orDie(temporaryStores()) }
+  const watchdog = watchdogOf(yield* Timers)
   // A signal is heard only between slices.
-  return yield* Effect.orDie(inSlices(preflight(program, snapshot, slots.flat(), room), rest))
+  return yield* Effect.orDie(inSlices(preflight(program, snapshot, slots.flat(), room, watchdog), rest))
 })
 
 /** Prints the findings in one cluster, and returns them. */

@@ -22,11 +22,13 @@ import { fileMode } from "../internal/files.ts"
 import { lazy } from "../internal/lazy.ts"
 import { messageOf } from "../internal/messageOf.ts"
 import { BatchResult, type ResultLog } from "../replicated/machine/commands/results.ts"
+import type { CrashNotes } from "../replicated/replica/turns/Crashes.ts"
 import { Storage } from "../storage/mod.ts"
 import { filesOf, syncNames } from "../storage/sqlite/files.ts"
 import * as Format from "../storage/sqlite/format.ts"
 import { SqliteStorage } from "../storage/sqlite/mod.ts"
 import type { SqliteDisk } from "../storage/sqlite/serve.ts"
+import { openCrashNotes } from "./crashNotes.ts"
 import { InvalidSetting } from "./settings/load.ts"
 import type { Settings } from "./settings/settings.ts"
 
@@ -47,6 +49,8 @@ export interface ServerDiskService {
   readonly open: (settings: Settings) => Layer.Layer<Storage | SqliteDisk, Error>
   /** Opens the record of results on a disk that is open. A simulated one has none. */
   readonly results: (settings: Settings) => Effect.Effect<ResultLog | undefined, never, Scope.Scope>
+  /** Opens the notes of runs on a disk that is open. A simulated one has none. */
+  readonly crashNotes?: (settings: Settings) => Effect.Effect<CrashNotes | undefined, never, Scope.Scope>
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -215,6 +219,7 @@ const makeSqlite: Effect.Effect<ServerDiskService, never, FileSystem.FileSystem>
     freeBytes: ({ directory }) => Effect.orElseSucceed(freeBytesIn(directory), () => Infinity),
     newId: Effect.sync(() => crypto.randomUUID()),
     results: ({ directory }) => openResults(directory),
+    crashNotes: ({ directory }) => openCrashNotes(directory),
     open: (settings) =>
       sqliteLayer(settings).pipe(
         Layer.tap(() => warnIfSpaceIsUnknown(settings)),

@@ -124,6 +124,7 @@ const replicaOf = (
       mostDiskBytes: Effect.zipWith(diskBytes, (yield* ServerDisk).freeBytes(settings), maxDiskBytes),
       diskFormat: (yield* ServerDisk).format,
       results: yield* (yield* ServerDisk).results(settings),
+      crashNotes: yield* (yield* ServerDisk).crashNotes?.(settings) ?? Effect.undefined,
       version: yield* Version,
       warnings: Effect.zipWith(members.warnings, warnings, (some, others) => [...some, ...others]),
     })

@@ -27,6 +27,8 @@ const marginOf = (limitMs: number): number => Math.min(Math.max(limitMs / 2, 50)
 /** The function that is running under a limit: whether its stop is near, and the tasks that wait for its end. */
 let running: { readonly isNear: () => boolean; readonly tasks: Array<() => void> } | undefined
 
+export const isUnderLimit = (): boolean => running !== undefined
+
 /** Runs a task at once, unless a stop is near. Then it waits until the function has ended, and is dropped if that is stopped. */
 export const safely = (task: () => void): void => {
   if (running === undefined || !running.isNear()) withBlame(undefined, task)

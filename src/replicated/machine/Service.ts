@@ -169,8 +169,8 @@ export type DueHandler<State, Row, Change, Used extends string = never> = (
   call: Call,
 ) => Body<DueOutcome<State, Change>, never, Using<Used>>
 
-/** The time that the run of a row gets, whatever its node knows: all of its time limit, or enough for a quick run. */
-export type Allowance = "full" | "short"
+/** The time that the run of a row gets, whatever its node knows: all of its time limit, enough for a quick run, or none. */
+export type Allowance = "full" | "short" | "none"
 
 /** The procedure that the handler of a row will call. */
 export interface DueCall {
@@ -187,6 +187,8 @@ export interface Stop {
   readonly message: string
   /** Whether it has had the whole time limit. If not, it was stopped early because of an earlier overrun. */
   readonly hadFullLimit: boolean
+  /** Whether even a short try may end the node's process. */
+  readonly endsProcess?: boolean
 }
 
 /** The options of `inTurns`. */

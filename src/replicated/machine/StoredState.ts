@@ -14,9 +14,10 @@ import { TableValue } from "../../model/table/value.ts"
 import { saysKeyChanged } from "../wire/wording.ts"
 import { type Context, faultOf, type Pair } from "./codec/Codec.ts"
 import type { PlacedTable } from "./codec/Codecs.ts"
+import { limitsAt } from "./codec/StateLimits.ts"
 import type { TableCodec } from "./codec/TableCodec.ts"
 import type { Migration } from "./deploy/Migration.ts"
-import { Meter, type Resources } from "./deploy/room.ts"
+import { bytesOf, Meter, type Resources } from "./deploy/room.ts"
 import type { Obstacle, Obstacles } from "./Obstacle.ts"
 import type { Compiled } from "./Procedure.ts"
 import { type Rest, State, toDefect, type Written } from "./State.ts"
@@ -48,10 +49,14 @@ export interface Reader extends Context {
   readonly obstacles: Obstacles
 }
 
+/** A read without a limit may have to load the state, and a limit for that would cost more than the read. */
+const hasTimeLimits = ({ procedures }: Compiled): boolean =>
+  procedures.values().every(({ timeLimitMs }) => timeLimitMs < Infinity)
+
 /** Makes a reader. One that evaluates notes the mutable rows that its handlers get. */
 export const readerOf = (
   service: Compiled,
-  { allowance, beginSlice, obstacles }: Resources & Pick<Reader, "obstacles">,
+  { allowance, beginSlice, obstacles, watchdog }: Resources & Pick<Reader, "obstacles">,
   evaluates = false,
 ): Reader => ({
   migrate: (name, row) => service.migrations.convertRow(name, row),
@@ -59,6 +64,7 @@ export const readerOf = (
   onIncomplete: (why) => obstacles.met = { why: `in service "${service.name}", ${why}`, isLasting: false },
   onLoad: (part) => new Meter(allowance.room).load(part),
   beginSlice,
+  limits: watchdog && hasTimeLimits(service) ? limitsAt(watchdog)(service) : undefined,
   obstacles,
   ...evaluates && { lent: new Map() },
 })
@@ -158,8 +164,11 @@ export class StoredState extends State implements Data {
     if (stored === undefined || last === undefined) return this
     for (const migration of this.pending) {
       try {
-        const before = stored
-        stored = migrations.begin(migration, before, (part) => meter.load(part))
+        const before: Stored = stored
+        stored = this.underLimit(
+          `"${migration.name}"`,
+          () => migrations.begin(migration, before, (part) => meter.load(part)),
+        )
         if (migration.table === undefined) meter.add(stored, before)
         if (migration === last) this.checkFit(stored)
       } catch (error) {
@@ -178,6 +187,12 @@ export class StoredState extends State implements Data {
         isRows(partAt(this.stored, placed.path), "Table")
       return isStored ? [{ ...placed, rows: table.rows }] : []
     })
+  }
+
+  /** Runs code of the service that reads all of this state. Throws if that takes too long. */
+  underLimit<A>(code: string, run: () => A): A {
+    const { reader: { limits }, stored = null } = this
+    return limits === undefined ? run() : limits.run({ code, bytes: () => bytesOf(stored), run })
   }
 
   /** Loads it once more, for a context that listens. */
@@ -245,11 +260,18 @@ export class StoredState extends State implements Data {
       ?.codec
   }
 
+  /** Throws if this program cannot read it. */
+  private valueOfStored(stored: Stored, last: Pair | undefined, reader: Reader): unknown {
+    const { codecs, validateAndFreeze } = this.service
+    const run = () => validateAndFreeze(codecs().root.load(stored, last, reader), last?.value)
+    const { limits } = reader
+    return limits === undefined ? run() : limits.load({ code: "its Schema", bytes: () => bytesOf(stored), run })
+  }
+
   /** Throws if this program could not read a migrated state, or any row of one of its tables. */
   private checkFit(stored: Stored): void {
-    const { root, tables } = this.service.codecs()
-    this.service.validateAndFreeze(root.load(stored, undefined, this.reader))
-    for (const { codec, path } of tables) {
+    this.valueOfStored(stored, undefined, this.reader)
+    for (const { codec, path } of this.service.codecs().tables) {
       const rows = partAt(stored, path)
       if (isRows(rows, "Table")) codec.checkSample(rows, this.reader)
     }
@@ -270,7 +292,7 @@ export class StoredState extends State implements Data {
   }
 
   private load(reader: Reader): { readonly value: unknown } | Obstacle {
-    const { service: { codecs, initial, migrations, name, thaw, validateAndFreeze }, stored, view } = this
+    const { service: { initial, migrations, name, thaw, validateAndFreeze }, stored, view } = this
     this.view = undefined
     if (stored === undefined) return { value: validateAndFreeze(thaw(initial)) }
     const obstacle = migrations.obstacleTo(this.migrations)
@@ -279,7 +301,7 @@ export class StoredState extends State implements Data {
     const text = rawIn(stored)
     if (text !== undefined) return { value: StructuredText.fromText(text) }
     try {
-      this.view = { stored, value: validateAndFreeze(codecs().root.load(stored, view, reader), view?.value) }
+      this.view = { stored, value: this.valueOfStored(stored, view, reader) }
       return this.view
     } catch (error) {
       const fault = faultOf(error)

@@ -7,7 +7,7 @@
 import { Effect } from "effect"
 import { counted } from "../../internal/counted.ts"
 import { rest } from "../../internal/time/rest.ts"
-import { indexInWords } from "../machine/codec/TableCodec.ts"
+import { indexInWords } from "../machine/codec/Placement.ts"
 import { type Faults, inspect, type Report } from "../machine/deploy/inspect.ts"
 import { Meter } from "../machine/deploy/room.ts"
 import { storedStateOf } from "../machine/deploy/Upkeep.ts"

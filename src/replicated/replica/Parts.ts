@@ -182,6 +182,7 @@ export class Parts {
       queue,
       installedEnd,
       hasReplayed: () => this.applier.hasReplayed,
+      longReads,
       isCommon: (service, migration) => commonServices.lacking(service, migration).length === 0,
       isDeploying: () => commonServices.isDeploying,
     })
@@ -363,6 +364,7 @@ export class Parts {
       this.ticker.lead(isLeader)
       if (isLeader) this.compatibility.inspectAgain()
       else this.blocked.dismiss()
+      if (isLeader && this.core.machine.ordinal > 0) this.core.turns.crashes.takeOver()
       this.coordinator?.lead(isLeader && this.isServing)
       this.readClock.follow(leader)
       this.proposeOwnWork()

@@ -202,7 +202,7 @@ export class Queries {
   private attempt(job: Job, limitMs: number): { readonly reading: Reading | undefined; readonly ms: number } {
     const { longReads, timers: { within }, turns } = this.with
     const beginMs = turns.nowMs()
-    const read = () => this.read(job.query, job.awaited)
+    const read = () => this.readNoted(job)
     const reading = within === undefined || limitMs === Infinity
       ? read()
       : Option.getOrUndefined(withPromises(within, limitMs, read))
@@ -215,6 +215,7 @@ export class Queries {
 
   /** Readies a query for its next try. Gives a reading if it has delayed its stop for too long to get one. */
   private afterStop(job: Job, limitMs: number, elapsedMs: number): Reading | undefined {
+    this.with.turns.crashes.end("stopped")
     job.query = decodedAgain(job.query)
     const defect = this.with.lateStops.judge({ runnable: job.runnable, limitMs, elapsedMs })
     if (defect === undefined) return undefined
@@ -253,7 +254,7 @@ export class Queries {
     const untilMs = lapMs + limitMs
     for (const job of jobs) {
       tables?.prefetcher.before(requests, done.length)
-      const reading = this.read(job.query, job.awaited)
+      const reading = this.readNoted(job)
       const nowMs = turns.nowMs()
       done.push({ job, reading, ms: nowMs - lapMs, isInTime: nowMs < untilMs })
       if (nowMs >= untilMs) return
@@ -264,6 +265,15 @@ export class Queries {
   private ran({ query, runnable }: Job, ms: number, hasEnded: boolean): void {
     const { turns } = this.with
     if (turns.overruns.defectOf(query, nameOf) === undefined) turns.ran(runnable, ms, hasEnded)
+  }
+
+  private readNoted({ awaited, query, runnable }: Job): Reading {
+    const { crashes } = this.with.turns
+    const refusal = crashes.begin(runnable, query, nameOf)
+    if (refusal !== undefined) return died(refusal.message)
+    const reading = this.read(query, awaited)
+    crashes.end("completed")
+    return reading
   }
 
   private read(query: Query, awaited: Queued["awaited"]): Reading {

@@ -20,7 +20,7 @@ import {
 import { knobs } from "../../internal/knobs.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { needsRestIn, restsOf } from "../../internal/time/rest.ts"
-import { safely } from "../../internal/time/timeLimit.ts"
+import { isUnderLimit, safely } from "../../internal/time/timeLimit.ts"
 import { catchStrays } from "../../internal/strays.ts"
 import { Timers } from "../../internal/time/Timers.ts"
 import { ChangesInPlace } from "../../model/ChangesInPlace.ts"
@@ -31,7 +31,7 @@ import { type Submit, submitTo } from "../../protocols/submit.ts"
 import { withDepthLimit } from "../machine/commands/depth.ts"
 import type { Compiled } from "../machine/Procedure.ts"
 import type { OnChanges } from "../machine/ServiceInstance.ts"
-import { type BeginSlice, untimed } from "../machine/slice.ts"
+import { type BeginSlice, untimed, type Watchdog } from "../machine/slice.ts"
 import { advance, type Work } from "../machine/snapshot/Work.ts"
 import { StateMachine } from "../machine/StateMachine.ts"
 import { makeTelemetrySink } from "../machine/telemetry.ts"
@@ -127,7 +127,7 @@ export const makeCore: (
   options: Options,
 ) => Effect.Effect<Core, never, ReplicatedLog | Scope.Scope> = Effect.fnUntraced(
   function* (Machine, services, options) {
-    const { compactAfterLength = 4_194_304, id: self, mostBytes = Infinity, results } = options
+    const { compactAfterLength = 4_194_304, crashNotes, id: self, mostBytes = Infinity, results } = options
     const [log, hostClock, timers, random] = [
       yield* ReplicatedLog,
       yield* Clock.Clock,
@@ -160,6 +160,7 @@ export const makeCore: (
       allowance: budget,
       partition: options.partition,
       beginSlice: slicesOf(timers, hostClock),
+      watchdog: watchdogOf(timers),
       contain: <A>(where: string, run: () => A) => Defects.contain(onDefect, () => [where], run),
     }
     const machine = new Machine(services, onDefect, onChanges, onCopy, onSlowState, telemetry, resources)
@@ -174,7 +175,12 @@ export const makeCore: (
       watches,
       dataVersions: new DataVersions(machine),
       budget,
-      turns: new Turns({ after: restsOf(timers), nowMs: timers.clock ?? nowMs, needsRest: needsRestIn(context) }),
+      turns: new Turns({
+        after: restsOf(timers),
+        nowMs: timers.clock ?? nowMs,
+        needsRest: needsRestIn(context),
+        crashNotes,
+      }),
       hooks: new Hooks(timers.within, nowMs),
       backlogs,
       onDefect,
@@ -227,6 +233,10 @@ const slicesOf = ({ within }: Timers, clock: Clock.Clock): BeginSlice =>
     const endMs = monotonicMs(clock) + limitMs
     return () => monotonicMs(clock) > endMs
   }
+
+/** Virtual timers give none, since code can catch their stops. */
+export const watchdogOf = ({ clock, processorMs, within }: Timers): Watchdog | undefined =>
+  clock && processorMs && within && { clock, processorMs, within, isUnderLimit }
 
 /** Runs long work in slices: the first at once, with a rest after each. Fails with whatever the work throws. */
 export const inSlices = <A>(work: Work<A>, rest: Effect.Effect<void>): Effect.Effect<A, unknown> =>

@@ -19,6 +19,7 @@ import * as Transactions from "../wire/transactions.ts"
 import type { Host } from "./cluster.ts"
 import type { Peer } from "./PeerMonitor.ts"
 import type { Clusters } from "./transactions/CommitCoordinator.ts"
+import type { CrashNotes } from "./turns/Crashes.ts"
 
 /** The options of a replica. */
 export interface Options {
@@ -54,6 +55,8 @@ export interface Options {
   readonly rules?: number
   /** Where a deployed node keeps the results of the commands that it has run. */
   readonly results?: ResultLog | undefined
+  /** Where a deployed node notes the run that is under way, in case that ends its process. */
+  readonly crashNotes?: CrashNotes | undefined
   /** The clusters that a deployed node reaches. Without them, the replica has only transactions of its own cluster. */
   readonly clusters?: Clusters
   /** The setting `partition` of a deployed node. Default: 0. */
@@ -90,6 +93,7 @@ export const replicaForms: Forms<Options> = {
   host: "object",
   rules: "number",
   results: "object",
+  crashNotes: "object",
   clusters: "object",
   partition: "number",
   diskBytes: "object",

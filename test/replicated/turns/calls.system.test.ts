@@ -372,3 +372,28 @@ it.effect.each([1, 2, 3, 4, 5, 6])(
       Effect.provideService(References.MinimumLogLevel, "None"),
     ),
 )
+
+it.effect.each([1, 2, 3, 4])(
+  "beside long reads and long messages, others wait for one run, and both kinds go on (seed %i)",
+  (seed) =>
+    Effect.gen(function* () {
+      const at = yield* Mill.client
+      let answers = 0
+      const read = (n: number) =>
+        Effect.replicateEffect(Effect.ignore(Effect.map(at(`report ${n}`).Weigh({ ms: 1500 }), () => answers++)), 4)
+      const neighbours = Effect.andThen(
+        Effect.replicateEffect(at("long").Later({ ms: 1500 }), 8),
+        Effect.forEach([1, 2, 3], read, { concurrency: "unbounded" }),
+      )
+      const call = Effect.delay(Effect.timed(at("healthy").Pour({ length: 1 })), 100)
+      yield* call
+      yield* Effect.forkChild(neighbours)
+      const waits = (yield* Effect.replicateEffect(call, 120)).map(([took]) => Duration.toMillis(took))
+      expect(Math.max(...waits)).toBeLessThan(1850)
+      expect(yield* at("long").Weigh({ ms: 0 })).toBeGreaterThan(4)
+      expect(answers).toBeGreaterThan(4)
+    }).pipe(
+      Effect.provide(TestCluster.layer({ services: [server], timeLimits: true, seed })),
+      Effect.provideService(References.MinimumLogLevel, "None"),
+    ),
+)

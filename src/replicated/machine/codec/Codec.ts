@@ -17,6 +17,7 @@ import { schemaOf } from "../schemaParts.ts"
 import type { BeginSlice } from "../slice.ts"
 import { diff } from "../stored/Patch.ts"
 import { align, isFields, isFlat, toJson } from "../stored/Stored.ts"
+import type { StateLimits } from "./StateLimits.ts"
 
 /** A value and its stored form. */
 export interface Pair {
@@ -36,6 +37,8 @@ export interface Context {
   readonly onLoad?: ((part: Row | Stored) => void) | undefined
   /** Limits the time for samples, and for indexes that are built at once. */
   readonly beginSlice?: BeginSlice
+  /** Stops the program's code if it takes too long for the stored data. */
+  readonly limits?: StateLimits | undefined
   /** Whether even large tables get their indexes at once. */
   readonly buildsIndexes?: boolean
   /** Hears of each table within a collection or a row. */

@@ -41,6 +41,15 @@ export const fieldsReadBy = (text: string): FieldNames => {
 const overlap = (a: FieldNames, b: FieldNames): boolean =>
   a?.length !== 0 && (a === undefined || b === undefined || a.some((name) => b.includes(name)))
 
+/** An index, or the weights, in words. */
+export const indexInWords = (name: string): string => name === weights ? "the weight" : `the index "${name}"`
+
+/** What `Definition.rowOf` runs, in words. */
+export const allFunctions = "the function of an index or of the weight"
+
+/** Runs some of the program's code for one row. Throws if that takes too long. */
+export type RunStep = <A>(code: string, run: () => A) => A
+
 /** The function of an index, or of the weights. */
 interface Placer {
   readonly name: string
@@ -99,13 +108,15 @@ export class Placement {
   }
 
   /** The position of a stored row. `value` is `undefined` if this program cannot read the row. */
-  of(row: Row, value: unknown, header: Header, context: Context): Position {
-    const usual = value === undefined ? undefined : Result.try(() => this.definition.rowOf(value, header))
+  of(row: Row, value: unknown, header: Header, context: Context, runStep: RunStep): Position {
+    const usual = value === undefined
+      ? undefined
+      : Result.try(() => runStep(allFunctions, () => this.definition.rowOf(value, header)))
     if (usual !== undefined && Result.isSuccess(usual)) return usual.success
     const keys: Record<string, Key> = {}
     let weight = 0
     for (const placer of this.placers()) {
-      const key = this.find(placer, row, value, header, context)
+      const key = this.find(placer, row, value, header, context, runStep)
       if (key === "unknown") keys[placer.unplaced] = true
       else if (placer.name === weights) weight = Number(key.found)
       else if (key.found !== undefined) keys[placer.name] = key.found
@@ -119,6 +130,7 @@ export class Placement {
     value: unknown,
     header: Header,
     context: Context,
+    runStep: RunStep,
   ): { readonly found: Key | undefined } | "unknown" {
     const { stored, version } = row
     const isAffected = header.migrations.slice(version).some((step) => overlap(reads, context.changedBy?.(step)))
@@ -127,7 +139,7 @@ export class Placement {
       part?.load(isFields(stored) ? Record.filter(stored, (_, one) => overlap([one], reads)) : {}, undefined, context)
     const computed = value === undefined && part === undefined
       ? undefined
-      : Result.try(() => keyOf(value ?? readable()))
+      : Result.try(() => runStep(indexInWords(name), () => keyOf(value ?? readable())))
     if (computed !== undefined && Result.isSuccess(computed)) return { found: computed.success }
     // The row keeps what the same function has given it. But older versions of Synod dropped keys that they could not find.
     const found = keyIn(row, name)

@@ -19,7 +19,8 @@ import { type BeginSlice, type IsOver, untimed } from "../slice.ts"
 import { diff } from "../stored/Patch.ts"
 import { fieldOf, isFields, isRows, untransformed } from "../stored/Stored.ts"
 import { type Codec, type Context, expect, faultOf, mustRecheck, type Pair, storeAt, type Whole } from "./Codec.ts"
-import { Placement } from "./Placement.ts"
+import { allFunctions, indexInWords, Placement, type RunStep } from "./Placement.ts"
+import { EndlessStep, noRowLimits, type RowLimits } from "./RowLimits.ts"
 
 /** The size of a sample. */
 const sampledRows = 256
@@ -53,6 +54,9 @@ class Sampling {
 /** A row is stored under another key than this program gives it. */
 class OtherKey extends NotStorable {}
 
+/** A function of this program does not end for a row, or that of an index throws. */
+class CodeFault extends NotStorable {}
+
 const isTable = (value: unknown): value is TableValue => value instanceof TableValue
 
 /** What the codec of a table is made from. */
@@ -77,15 +81,6 @@ export const without = (rows: Rows, indexes: ReadonlySet<string>): Rows => {
   const built = Object.fromEntries(Object.entries(header.built).filter(([name]) => !indexes.has(name)))
   return rows.draft({ ...header, built })
 }
-
-/** The data of a row after the migrations that it has yet to pass. Throws if one fails. */
-const migrated = ({ stored, version }: Row, { migrations }: Header, context: Context): Stored =>
-  version === migrations.length
-    ? stored
-    : migrations.slice(version).reduce((data, name) => context.migrate(name, data), stored)
-
-/** An index, or the weights, in words. */
-export const indexInWords = (name: string): string => name === weights ? "the weight" : `the index "${name}"`
 
 /** The codec of one table in a state, or of all tables at one place within a collection. */
 export class TableCodec implements Codec {
@@ -128,7 +123,7 @@ export class TableCodec implements Codec {
     const last = old && this.earlier(key, old, header, context)
     this.storeRow(key, row, last, context)
     if (last !== undefined || old === undefined) return
-    const refused = Result.getOrUndefined(Result.try(() => migrated(old, header, context)))
+    const refused = Result.getOrUndefined(Result.try(() => this.migrated(key, old, header, context)))
     if (isFields(refused) && isFields(row.data)) row.data = { ...this.parts.row.unknownIn?.(refused), ...row.data }
   }
 
@@ -144,6 +139,7 @@ export class TableCodec implements Codec {
     const { path } = this.parts
     // The leader's slices do not reach an inner table.
     const sampling = new Sampling(path === undefined ? undefined : context.beginSlice)
+    sampling.isOver = path !== undefined && this.limitsIn(context).isSuspect
     const checked = without(stored, this.mismatchesIn(stored, last, context, sampling))
     const isQuick = path === undefined || stored.size <= knobs.rowsIndexedAtOnce || context.buildsIndexes === true
     const withUnplaced = this.placement.withUnplaced(checked)
@@ -165,23 +161,29 @@ export class TableCodec implements Codec {
 
   /** Migrates, decodes and checks a row. */
   decode(key: Key, row: Row, header: Header, context: Context): Result.Result<Pair, NotStorable> {
-    try {
-      const stored = migrated(row, header, context)
+    const load = (stored: Stored): Result.Result<Pair, NotStorable> => {
       const loaded = this.parts.row.load(stored, undefined, this.within(key, context))
       const value = loaded === stored && typeof loaded === "object" ? loaded : this.parts.validateAndFreeze(loaded)
       const own = this.definition.keyOf(value)
       if (compare(own, key) === 0) return Result.succeed({ value, stored })
       return Result.fail(new OtherKey(`would have the key ${JSON.stringify(own)}, but a row keeps its key`, [key]))
+    }
+    try {
+      const stored = this.migrated(key, row, header, context)
+      return this.limitsIn(context).run({ code: "its Schema or its key", key, row, run: () => load(stored) })
     } catch (error) {
+      if (error instanceof EndlessStep) return Result.fail(new CodeFault(error.message, [key]))
       return Result.fail(error instanceof NotStorable ? error.within(key) : new NotStorable(messageOf(error), [key]))
     }
   }
 
   /** Throws if it can read no row of a sample. */
   checkSample({ contents, header }: Rows, context: Context): void {
+    const limits = this.limitsIn(context)
     const results: Array<Result.Result<Pair, NotStorable>> = []
+    const isOver = () => results.at(-1)?._tag === "Success" || (limits.hasOverruns && results.length >= sampledAgain)
     contents.sample(sampledRows, (key, row) => {
-      if (row !== undefined && results.at(-1)?._tag !== "Success") results.push(this.decode(key, row, header, context))
+      if (row !== undefined && !isOver()) results.push(limits.stepByStep(() => this.decode(key, row, header, context)))
     })
     if (results.every(Result.isFailure) && results[0] !== undefined) throw new Error(this.describe(results[0].failure))
   }
@@ -193,10 +195,13 @@ export class TableCodec implements Codec {
 
   /** A row with the keys and the weight that this program gives it, and its data after all migrations. */
   indexed(key: Key, row: Row, header: Header, context: Context): Result.Result<Row, NotStorable> {
+    const runStep = this.stepsFor(key, row, context)
+    const problemOf = (error: unknown) =>
+      error instanceof EndlessStep ? error.message : `makes a function of its table throw (${messageOf(error)})`
     return Result.flatMap(this.decode(key, row, header, context), ({ stored, value }) =>
       Result.try({
-        try: () => Object.assign(this.definition.rowOf(value, header), { data: stored }),
-        catch: (error) => new NotStorable(`makes a function of its table throw (${messageOf(error)})`, [key]),
+        try: () => Object.assign(runStep(allFunctions, () => this.definition.rowOf(value, header)), { data: stored }),
+        catch: (error) => new CodeFault(problemOf(error), [key]),
       }))
   }
 
@@ -204,7 +209,7 @@ export class TableCodec implements Codec {
   renewed(key: Key, row: Row, header: Header, context: Context): Row {
     const decoded = Result.getOrUndefined(this.decode(key, row, header, context))
     const version = decoded === undefined ? row.version : header.migrations.length
-    const { keys, weight } = this.placement.of(row, decoded?.value, header, context)
+    const { keys, weight } = this.placement.of(row, decoded?.value, header, context, this.stepsFor(key, row, context))
     const isSame = version === row.version && weight === row.weight && diff(keys, row.keys) === undefined
     return isSame ? row : new Row((decoded ?? row).stored, keys, weight, version)
   }
@@ -212,6 +217,22 @@ export class TableCodec implements Codec {
   /** The rows once all of them are renewed. */
   completed(rows: Rows): Rows {
     return rows.draft({ ...rows.header, built: this.definition.header.built })
+  }
+
+  limitsIn({ limits }: Context): RowLimits {
+    return limits === undefined ? noRowLimits : limits.ofTable(this)
+  }
+
+  private stepsFor(key: Key, row: Row, context: Context): RunStep {
+    return (code, run) => this.limitsIn(context).run({ code, key, row, run })
+  }
+
+  /** The data of a row after the migrations that it has yet to pass. Throws if one fails. */
+  private migrated(key: Key, row: Row, { migrations }: Header, context: Context): Stored {
+    if (row.version === migrations.length) return row.stored
+    const runStep = this.stepsFor(key, row, context)
+    return migrations.slice(row.version)
+      .reduce((data, name) => runStep(`the migration "${name}"`, () => context.migrate(name, data)), row.stored)
   }
 
   /** If that takes too long, it leaves the rows to the leader's slices. */
@@ -239,7 +260,8 @@ export class TableCodec implements Codec {
     const compareRow = (key: Key, row: Row) => {
       const decoded = this.decode(key, row, header, context)
       if (Result.isFailure(decoded) && decoded.failure instanceof OtherKey) throw decoded.failure
-      const position = this.placement.of(row, Result.getOrUndefined(decoded)?.value, header, context)
+      const value = Result.getOrUndefined(decoded)?.value
+      const position = this.placement.of(row, value, header, context, this.stepsFor(key, row, context))
       for (const name of this.placement.differences(row, position)) found.add(name)
     }
     const look = (key: Key, row: Row | undefined) => {
@@ -264,10 +286,14 @@ export class TableCodec implements Codec {
     return Result.isSuccess(Result.try(() => this.parts.whole.load(rows, undefined, context)))
   }
 
-  /** The context for the parts of a row. */
+  /** The context for the parts of a row. They share its time limit. */
   private within(key: Key, context: Context): Context {
     if (!this.parts.hasInnerTables) return context
-    return { ...context, outerRow: () => this.describe(new NotStorable("", [key]), context).trimEnd() }
+    return {
+      ...context,
+      limits: undefined,
+      outerRow: () => this.describe(new NotStorable("", [key]), context).trimEnd(),
+    }
   }
 
   private sourceOf(header: Header, withUnplaced: Source["withUnplaced"], given: Context): Source {
@@ -299,6 +325,8 @@ export class TableCodec implements Codec {
   private refusal(problem: string, fault: NotStorable, row: Row, { migrations }: Header, context: Context): Error {
     const cure = row.version < migrations.length
       ? "correct its migration, under the same name"
+      : fault instanceof CodeFault
+      ? "correct that code"
       : "let the Schema accept it, or convert it with a migration"
     return new Error(`${problem}: ${this.describe(fault, context)}. The row is kept: ${cure}`)
   }

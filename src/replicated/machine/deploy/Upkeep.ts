@@ -7,7 +7,7 @@ import { violated } from "../../../internal/invariant.ts"
 import { knobs } from "../../../internal/knobs.ts"
 import { partAt } from "../../../model/storable/Storable.ts"
 import { type Key, spanOf } from "../../../model/table/Key.ts"
-import type { Rows } from "../../../model/table/Rows.ts"
+import type { Row, Rows } from "../../../model/table/Rows.ts"
 import type { Context } from "../codec/Codec.ts"
 import { type TableCodec, without } from "../codec/TableCodec.ts"
 import type { ServiceInstance } from "../ServiceInstance.ts"
@@ -97,12 +97,14 @@ class Backfill {
     const { done, last } = this.cursors.get(codec) ?? { last: undefined, done: 0 }
     const [draft, isOver] = [rows.draft(), beginSlice()]
     let [count, converted, bytes] = [0, 0, 0]
-    for (const [key, row] of rows.contents.rows(spanOf({ after: last === undefined ? undefined : [last, last] }))) {
+    const rest = rows.contents.rows(spanOf({ after: last === undefined ? undefined : [last, last] }))
+    const renew = (key: Key, row: Row) => codec.renewed(key, row, rows.header, context)
+    for (const [key, row, result] of codec.limitsIn(context).map(rest, renew)) {
       if (count === knobs.backfillRows || converted === knobs.backfillConversions || bytes >= knobs.backfillLength) {
         return draft
       }
       if (count > 0 && isOver()) return draft
-      const renewed = codec.renewed(key, row, rows.header, context)
+      const renewed = result()
       if (renewed !== row) {
         const size = bytesOfRow(key, renewed)
         if (permits !== "anything" && size > bytesOfRow(key, row)) {

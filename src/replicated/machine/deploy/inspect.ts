@@ -11,7 +11,7 @@ import { NotStorable } from "../../../model/storable/freeze.ts"
 import { partAt } from "../../../model/storable/Storable.ts"
 import { collision, weightFunction } from "../../../model/table/Definition.ts"
 import type { Key } from "../../../model/table/Key.ts"
-import { Rows } from "../../../model/table/Rows.ts"
+import { type Row, Rows } from "../../../model/table/Rows.ts"
 import type { Context } from "../codec/Codec.ts"
 import { TableCodec } from "../codec/TableCodec.ts"
 import { duplicatesOf, OnStore, rowsOf } from "../rows/OnStore.ts"
@@ -71,8 +71,8 @@ const note = (faults: Faults, describe: () => string): void => {
 
 /** Collects refused rows. Those with the same fault share one description, so that they hide no other fault. */
 class Refusals {
+  count = 0
   private readonly groups = new Map<string, { readonly error: NotStorable; readonly keys: Array<Key>; more: number }>()
-  private count = 0
   private omitted = 0
 
   add(key: Key, error: NotStorable): void {
@@ -94,10 +94,12 @@ class Refusals {
   }
 }
 
+type InnerTable = readonly [TableCodec, Rows]
+
 /** Collects the tables within what a context loads. */
 class InnerTables {
-  readonly context: Context
-  private readonly found: Array<readonly [TableCodec, Rows]> = []
+  private readonly context: Context
+  private found: Array<InnerTable> = []
 
   constructor(outer: Context) {
     this.context = {
@@ -106,17 +108,20 @@ class InnerTables {
     }
   }
 
-  /** The reports on those since the last call that have any fault. */
-  *faulty(): Work<ReadonlyArray<TableReport>> {
-    const reports: Array<TableReport> = []
-    for (const [codec, rows] of this.found.splice(0)) {
-      const report = yield* inspectRows(codec, rows, this.context, () => true)
-      if (report.refused.count + report.collisions.count > 0) {
-        reports.push({ ...report, rebuilt: new Set(), dropped: [] })
-      }
-    }
-    return reports
+  during<A>(load: (context: Context) => A): readonly [A, ReadonlyArray<InnerTable>] {
+    this.found = []
+    return [load(this.context), this.found]
   }
+}
+
+/** The reports on those tables that have any fault. */
+function* inspectInner(tables: ReadonlyArray<InnerTable>, context: Context): Work<ReadonlyArray<TableReport>> {
+  const reports: Array<TableReport> = []
+  for (const [codec, rows] of tables) {
+    const report = yield* inspectRows(codec, rows, context, () => true)
+    if (report.refused.count + report.collisions.count > 0) reports.push({ ...report, rebuilt: new Set(), dropped: [] })
+  }
+  return reports
 }
 
 /** Long keys would take as much memory as the table itself. */
@@ -135,16 +140,21 @@ function* inspectRows(
   isWanted: (index: string) => boolean,
 ): Work<TableReport> {
   const { header: { built }, indexes } = codec.definition
-  const [refusals, inner] = [new Refusals(), new InnerTables(context)]
+  const [refusals, inner, limits] = [new Refusals(), new InnerTables(context), codec.limitsIn(context)]
   const collisions: Faults = { count: 0, first: [], omitted: 0 }
   const rebuilt = new Set(codec.incompleteIn(rows))
   const owners = new Map<string, Key>()
   const rewritten = { before: 0, after: 0 }
-  for (const [key, row] of rowsOf(rows)) {
+  const read = (key: Key, row: Row) => {
+    const [own, tables] = inner.during((listening) => codec.indexed(key, row, rows.header, listening))
+    return { own, tables, position: Result.getOrElse(own, () => codec.renewed(key, row, rows.header, context)) }
+  }
+  for (const [key, row, result] of limits.map(rowsOf(rows), read)) {
+    // Each further endless row would stall the node, and show nothing new.
+    if (limits.hasOverruns && refusals.count >= maxDescribed) break
     yield 4 * row.length + (row.version < rows.header.migrations.length ? costOfConverting * costOfRow : costOfRow)
-    const own = codec.indexed(key, row, rows.header, inner.context)
-    const [within] = yield* inner.faulty()
-    const position = Result.getOrElse(own, () => codec.renewed(key, row, rows.header, context))
+    const { own, position, tables } = result()
+    const [within] = yield* inspectInner(tables, context)
     for (const name of codec.placement.differences(row, position)) rebuilt.add(name)
     if (Result.isFailure(own)) {
       refusals.add(key, own.failure)
@@ -217,9 +227,8 @@ export function* inspect(present: StoredState, isAhead = false, meter: Meter = n
   }
   if (isAhead) {
     // A node would load all that is outside its tables a second time, in one step.
-    const inner = new InnerTables(state.reader)
-    state.loadFor(inner.context)
-    tables.push(...yield* inner.faulty())
+    const [, inner] = new InnerTables(state.reader).during((listening) => state.loadFor(listening))
+    tables.push(...yield* inspectInner(inner, state.reader))
   }
   const obstacle = meter.hasStopped && !isAhead ? undefined : state.obstacle?.why
   return { migrations: present.pending.map(({ name }) => name), obstacle, tables, unnamed: unnamedIn(state) }

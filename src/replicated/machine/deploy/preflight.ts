@@ -11,12 +11,13 @@ import type { RowStores } from "../../../model/RowStore.ts"
 import { partAt } from "../../../model/storable/Storable.ts"
 import * as Partitions from "../../wire/partitions.ts"
 import { toPart, toWriteSet } from "../Chain.ts"
-import { indexInWords } from "../codec/TableCodec.ts"
+import { indexInWords } from "../codec/Placement.ts"
 import { toBatch } from "../commands/packing.ts"
 import { snapshotFirst } from "../commands/results.ts"
 import { misplacementOf } from "../partitions/Ownership.ts"
 import type { Compiled } from "../Procedure.ts"
 import { importing, tablesIn } from "../rows/StoredTables.ts"
+import type { Watchdog } from "../slice.ts"
 import * as Image from "../snapshot/Image.ts"
 import { costOfRow, type Work } from "../snapshot/Work.ts"
 import type { ServiceInstance } from "../ServiceInstance.ts"
@@ -163,8 +164,9 @@ const note = /^note: /
 const ofService = (instance: ServiceInstance): ReadonlyArray<OfService> => {
   const { preflight } = instance.service
   if (preflight === undefined) return []
+  const state = storedStateOf(instance).migrated()
   const faults = Result.try(() =>
-    Array.from(preflight(storedStateOf(instance).migrated().value, instance.providedSchemas()))
+    state.underLimit("it", () => Array.from(preflight(state.value, instance.providedSchemas())))
   )
   return Result.getOrElse(faults, (error) => [`its own check has died: ${messageOf(error)}`])
     .map((text) => ({ kind: "refused", fails: !note.test(text), text: text.replace(note, "") }))
@@ -198,8 +200,9 @@ export function* preflight(
   snapshot: Source | undefined,
   commands: Iterable<unknown>,
   room?: Room,
+  watchdog?: Watchdog,
 ): Work<Preflight> {
-  const resources = offline(room)
+  const resources = { ...offline(room), watchdog }
   // Old commands die again as they did the first time.
   const machine = new StateMachine(program, () => {}, () => {}, undefined, undefined, undefined, resources)
   let [grown, rewritten] = [0, 0]

@@ -7,7 +7,7 @@ import { sizeOf } from "../../../internal/counted.ts"
 import type { Key } from "../../../model/table/Key.ts"
 import { Row, Rows, type Stored } from "../../../model/table/Rows.ts"
 import * as Keys from "../rows/keys.ts"
-import { type BeginSlice, type IsOver, untimed } from "../slice.ts"
+import { type BeginSlice, type IsOver, untimed, type Watchdog } from "../slice.ts"
 import { compareTables, type Move, tablesWithin } from "../stored/moves.ts"
 import { isFlat } from "../stored/Stored.ts"
 
@@ -30,6 +30,8 @@ export interface Allowance {
 export interface Resources {
   readonly allowance: Allowance
   readonly beginSlice: BeginSlice
+  /** Default: the code of a service may take any time for its stored data. */
+  readonly watchdog?: Watchdog | undefined
   /** The setting `partition` of its node. Default: 0. */
   readonly partition?: number | undefined
   /** Runs a handler, and reports the errors that escape from it later. Default: they take their usual way. */
@@ -59,7 +61,8 @@ const bytesOfTable = ({ contents, size }: Rows, overhead: number): number => {
   return count === 0 ? 0 : Math.round(size * bytes / count)
 }
 
-const bytesOf = (stored: Stored): number =>
+/** The size of a value, by samples of its tables. */
+export const bytesOf = (stored: Stored): number =>
   stored instanceof Rows
     ? bytesOfTable(stored, 0)
     : typeof stored !== "object" || stored === null || isFlat(stored)

@@ -9,6 +9,7 @@
  */
 import { Predicate } from "effect"
 import { knobs } from "../../../internal/knobs.ts"
+import { Recent } from "../../../internal/Recent.ts"
 import type { Keys } from "../../../model/Keys.ts"
 import type { NodeId } from "../../../model/NodeId.ts"
 import type { Key } from "../../machine/IdempotencyCache.ts"
@@ -25,7 +26,6 @@ import * as Transactions from "../../wire/transactions.ts"
 import { maxPoolLength } from "../limits.ts"
 import { keysOf } from "../keys.ts"
 import { checkPayload } from "../payloads.ts"
-import { Recent } from "../Recent.ts"
 import { type Owner, SharedRoom } from "../SharedRoom.ts"
 
 /** The keys with which a replica checks clients and other nodes, and signs its answers. */

@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { Recent } from "../../../internal/Recent.ts"
 import type { ChangeHistory } from "../../machine/Changes.ts"
 import { changesTooLarge } from "../../wire/answers.ts"
 import type { Connection } from "../../wire/Connection.ts"
@@ -14,7 +15,6 @@ import { Attested, noResponses, type Relay, safeLength, statements, type Submit 
 import { isLast } from "../../wire/watches.ts"
 import type { Core } from "../core.ts"
 import { maxRepliesLength, maxWatches, maxWatchesLength } from "../limits.ts"
-import { Recent } from "../Recent.ts"
 import type { SharedRoom } from "../SharedRoom.ts"
 import type { CallTimer } from "../TrafficMeter.ts"
 import type { Watcher } from "../Watches.ts"

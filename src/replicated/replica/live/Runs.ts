@@ -6,6 +6,7 @@
  */
 import { Sha256 } from "../../../internal/hashes.ts"
 import { knobs } from "../../../internal/knobs.ts"
+import { Recent } from "../../../internal/Recent.ts"
 import type { Procedure } from "../../machine/Procedure.ts"
 import type * as Provided from "../../machine/Provided.ts"
 import type { Runnable } from "../../machine/Runnable.ts"
@@ -15,7 +16,6 @@ import type { StateMachine } from "../../machine/StateMachine.ts"
 import { jsonOfExit } from "../../wire/frames.ts"
 import type { Exit } from "../../wire/messages.ts"
 import { type Query, type Reading, runnableOf } from "../Queries.ts"
-import { Recent } from "../Recent.ts"
 import { ReadIndex } from "./ReadIndex.ts"
 
 /** Answers that depend on the time are renewed when the log's time has moved this far. */

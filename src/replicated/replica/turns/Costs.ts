@@ -7,8 +7,8 @@
  *
  * @module
  */
+import { Recent } from "../../../internal/Recent.ts"
 import type { Runnable } from "../../machine/Runnable.ts"
-import { Recent } from "../Recent.ts"
 
 /** A run that takes this long is slow. */
 export const slowMs = 25

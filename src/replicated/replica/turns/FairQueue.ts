@@ -8,8 +8,8 @@
  * @module
  */
 import { violated } from "../../../internal/invariant.ts"
+import { Recent } from "../../../internal/Recent.ts"
 import * as Tree from "../../../model/table/tree.ts"
-import { Recent } from "../Recent.ts"
 import { slowMs } from "./Costs.ts"
 
 /** What a queue needs to know of its items. */

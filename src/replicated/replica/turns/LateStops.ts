@@ -7,11 +7,11 @@
  *
  * @module
  */
+import { Recent } from "../../../internal/Recent.ts"
 import type { Notice } from "../../machine/Chain.ts"
 import type { Overrun, Runnable } from "../../machine/Runnable.ts"
 import type { Core } from "../core.ts"
 import { maxOverruns } from "../limits.ts"
-import { Recent } from "../Recent.ts"
 import { sendNotice } from "./notices.ts"
 import { culpritOf, lateMs, nativeOverrun, reportOf, shortMs } from "./Overruns.ts"
 

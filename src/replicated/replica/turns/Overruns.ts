@@ -14,13 +14,13 @@
  * @module
  */
 import { Duration } from "effect"
+import { Recent } from "../../../internal/Recent.ts"
 import { ofText } from "../../../model/hash.ts"
 import type { Call } from "../../machine/Batch.ts"
 import type { Run } from "../../machine/Evaluator.ts"
 import { Overrun, type Runnable } from "../../machine/Runnable.ts"
 import type { LongRun } from "../../machine/WriteSet.ts"
 import { maxOverruns } from "../limits.ts"
-import { Recent } from "../Recent.ts"
 import { type Costs, type Named, slowMs } from "./Costs.ts"
 import { LostRuns } from "./LostRuns.ts"
 

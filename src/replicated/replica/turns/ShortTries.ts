@@ -6,8 +6,8 @@
  *
  * @module
  */
+import { Recent } from "../../../internal/Recent.ts"
 import type { Runnable } from "../../machine/Runnable.ts"
-import { Recent } from "../Recent.ts"
 import { type Costs, type Named, slowMs, type Standing } from "./Costs.ts"
 
 /** The time limit of a short try. */

@@ -15,6 +15,7 @@ import type { Timers } from "../../../internal/time/Timers.ts"
 import type { Runnable } from "../../machine/Runnable.ts"
 import { hasEnded, type LongRun } from "../../machine/WriteSet.ts"
 import { Costs, type Named, slowMs } from "./Costs.ts"
+import { Crashes, type CrashNotes } from "./Crashes.ts"
 import { FairQueue } from "./FairQueue.ts"
 import { FutileRuns } from "./FutileRuns.ts"
 import { briefMs, Overruns } from "./Overruns.ts"
@@ -51,6 +52,9 @@ const quietMs = { minimum: 5, maximum: 25 }
 const deposingMs = 2 * briefMs
 const searchMs = 300
 
+/** The least time that quick work gets after a slow run. */
+export const settlingMsAfter = (runMs: number): number => runMs < deposingMs ? 0 : searchMs
+
 /** The longest that a class gives way to others after a slow run. */
 const maxGivingWayMs = 50
 
@@ -78,6 +82,7 @@ interface Dependencies {
   readonly nowMs: () => number
   /** Whether many short slices have kept the node from its sockets. Default: never. */
   readonly needsRest?: () => boolean
+  readonly crashNotes?: CrashNotes | undefined
 }
 
 /** What one class has used. */
@@ -119,6 +124,7 @@ export class Turns {
   readonly shortTries: ShortTries = new ShortTries(this.costs, () => this.nowMs())
   readonly futileRuns: FutileRuns = new FutileRuns(() => this.nowMs())
   readonly overruns: Overruns
+  readonly crashes: Crashes
   /** The clock of its timers. */
   readonly nowMs: () => number
   /** Whether calls or reads wait for the log. They will need the node again in a moment. Its replica sets this. */
@@ -141,6 +147,10 @@ export class Turns {
   private turnEndsMs = -Infinity
   /** Since when the result of a slow run is on its way into the log, in parts. */
   private sendingSinceMs: number | undefined
+  /** Set while long runs wait for a long read at another node. */
+  private deferral: { readonly tickets: Array<Ticket>; readonly cancel: () => void } | undefined
+  /** Whether any have just done so. Then the next one has only the least pause, and goes before the next read. */
+  private hasDeferred = false
   private cancelOffer: (() => void) | undefined
   private readonly with: Dependencies
 
@@ -148,6 +158,7 @@ export class Turns {
     this.with = dependencies
     this.nowMs = dependencies.nowMs
     this.overruns = new Overruns(this.costs, dependencies.nowMs)
+    this.crashes = new Crashes(dependencies.crashNotes, dependencies.nowMs)
   }
 
   // Quick work.
@@ -274,7 +285,23 @@ export class Turns {
     if (this.tickets.isReady) this.offerAfter(0)
   }
 
+  /** Keeps long runs from beginning until `endDeferral`, or for this long. */
+  deferLongRuns(forMs: number): void {
+    this.deferral ??= { tickets: [], cancel: this.with.after(forMs, () => this.endDeferral()) }
+    if (this.tickets.isReady) this.offerAfter(0)
+  }
+
+  endDeferral(): void {
+    const { deferral } = this
+    if (deferral === undefined) return
+    deferral.cancel()
+    this.deferral = undefined
+    this.hasDeferred = deferral.tickets.length > 0
+    for (const ticket of deferral.tickets) this.awaitTurn(ticket)
+  }
+
   stop(): void {
+    this.endDeferral()
     this.tickets.clear()
     this.cancelOffer?.()
     this.cancelOffer = undefined
@@ -314,9 +341,11 @@ export class Turns {
     this.cancelOffer = undefined
     if (this.sendingSinceMs !== undefined) return
     for (let returned = 0, lane; returned < maxReturned && (lane = tickets.peek()); returned++) {
-      const waitMs = this.beginMs(lane.first.item.runnable) - this.nowMs()
+      const ticket = lane.first.item
+      const isDeferred = this.defers(ticket)
+      const waitMs = isDeferred ? 0 : this.beginMs(ticket.runnable) - this.nowMs()
       if (waitMs >= epsilonMs) return this.offerAfter(waitMs)
-      if (lane.first.item.offer()) this.turnEndsMs = this.nowMs() + turnMs
+      if (!isDeferred && ticket.offer()) this.beginTurn()
       // A suspended lane is not charged.
       else tickets.suspend(lane)
       tickets.shift(lane)
@@ -324,13 +353,29 @@ export class Turns {
     if (tickets.isReady) this.offerAfter(restMs)
   }
 
+  /** Sets a ticket aside if it must wait for another node. */
+  private defers(ticket: Ticket): boolean {
+    if (this.deferral === undefined || this.turnMsOf(ticket.runnable) < briefMs) return false
+    this.deferral.tickets.push(ticket)
+    return true
+  }
+
+  private beginTurn(): void {
+    this.turnEndsMs = this.nowMs() + turnMs
+    this.hasDeferred = false
+  }
+
+  private turnMsOf(runnable: Runnable): number {
+    return Math.min(this.lanes.turnMsOf(runnable), this.overruns.allowedMs(runnable))
+  }
+
   /** When the turn of a slow run may begin, unless more quick work comes first. */
   private beginMs(runnable: Runnable): number {
     const { endMs, ms } = this.slow
-    const ownMs = Math.min(this.lanes.turnMsOf(runnable), this.overruns.allowedMs(runnable))
+    const ownMs = this.hasDeferred ? 0 : this.turnMsOf(runnable)
     const activeMs = this.activeMs(this.nowMs())
     const quietAtMs = Math.max(endMs, activeMs) + Num.clamp(ms / 8, quietMs)
-    const settledMs = ms < deposingMs ? endMs : endMs + searchMs
+    const settledMs = endMs + settlingMsAfter(ms)
     const pauseMs = this.shortTries.isNeeded(runnable) ? ownMs : Math.max(ownMs, Math.min(ms, briefMs))
     const restedMs = Math.min(this.triedMs + 3 * shortTryMs, Math.max(this.triedMs, activeMs) + quietMs.minimum)
     return Math.max(this.turnEndsMs, settledMs, restedMs, Math.min(endMs + pauseMs, quietAtMs))

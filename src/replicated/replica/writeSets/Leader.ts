@@ -20,6 +20,7 @@ import type { LongRun, WriteSet } from "../../machine/WriteSet.ts"
 import type { Core } from "../core.ts"
 import { outcomeOf, type RequestQueue, type Unanswered, unavailable, unknown } from "../RequestQueue.ts"
 import type { LateStops } from "../turns/LateStops.ts"
+import type { LongReads } from "../turns/LongReads.ts"
 import { nameOfRun, reportOf } from "../turns/Overruns.ts"
 import { restMs, sliceMs } from "../turns/Turns.ts"
 import { Agendas, type AwaitedUntil } from "./Agendas.ts"
@@ -34,6 +35,7 @@ interface Dependencies extends
   > {
   readonly queue: RequestQueue
   readonly lateStops: LateStops
+  readonly longReads: LongReads
   /** All slots below are installed. */
   readonly installedEnd: () => number
   /** Whether it has applied what was on its disk. */
@@ -232,9 +234,10 @@ export class Leader {
 
   /** Notes a write set that is decided and installed. `own` is its evaluation, if it is the oldest one in `held`. */
   installed({ entries, head, holdFor, holdMs, longRun }: WriteSet, own: Evaluation | undefined): void {
-    const { held, with: { hasReplayed, origin, turns } } = this
+    const { held, with: { hasReplayed, longReads, origin, turns } } = this
     if (entries > 0 || own === undefined) turns.used("calls", 0)
     turns.overruns.lostRuns.hear(head.origin, longRun)
+    longReads.installed(holdMs)
     if (own === undefined) {
       this.overtaken()
       // A hold that this node gave up may still reach the log. The others then wait for its next batch.

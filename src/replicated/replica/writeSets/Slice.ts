@@ -53,6 +53,10 @@ const slowLength = 2 ** 19
 /** Calls without a time limit are sure to be quick. Their batch is nearly done after a slice, and a second one would cost more. */
 const quickSliceMs = 2 * batchSliceMs
 
+/** A client may send the same call again under another number. */
+const nameOfWork = (run: Run): string =>
+  run.reason._tag === "Call" ? JSON.stringify([run.reason.call.payload]) : nameOfRun(run)
+
 export class Slice implements Pace {
   readonly plan: Plan
   readonly draft: Draft
@@ -171,6 +175,11 @@ export class Slice implements Pace {
     const canWait = chosen !== undefined && !(reason._tag === "Row" && reason.row === this.resumedRow)
     this.running = { run, runnable, canWait, afterMs: this.lapMs - this.beganMs, ms: 0 }
     this.runs.push(this.running)
+    const { crashes, overruns } = this.with.turns
+    const refusal = crashes.begin(runnable, run, nameOfWork)
+    if (refusal !== undefined && overruns.defectOf(run, nameOfRun) === undefined) {
+      overruns.quarantine(nameOfRun(run), refusal)
+    }
   }
 
   finish(): void {
@@ -232,7 +241,10 @@ export class Slice implements Pace {
   /** Ends the run that is under way. The time from now on belongs to this class. */
   private lap(next: Slice["current"]): void {
     const { running } = this
-    if (running !== undefined) finishPromises()
+    if (running !== undefined) {
+      finishPromises()
+      this.with.turns.crashes.end("completed")
+    }
     const nowMs = this.with.turns.nowMs()
     const spentMs = nowMs - this.lapMs
     const ms = running === undefined ? spentMs : Math.max(spentMs, running.ms, this.logMsOf(running, spentMs))

@@ -10,6 +10,7 @@
  * @module
  */
 import { Option } from "effect"
+import { Recent } from "../../../internal/Recent.ts"
 import { withPromises } from "../../../internal/time/microtasks.ts"
 import { exempt } from "../../../internal/time/stalls.ts"
 import type { Task } from "../../machine/deploy/Upkeep.ts"
@@ -20,7 +21,6 @@ import type { LongRun } from "../../machine/WriteSet.ts"
 import type { Core } from "../core.ts"
 import { contain } from "../Defects.ts"
 import { maxOverruns } from "../limits.ts"
-import { Recent } from "../Recent.ts"
 import { slowMs } from "../turns/Costs.ts"
 import type { LateStops } from "../turns/LateStops.ts"
 import { briefMs, culpritOf, defectAfter, lateMs, nameOfRun, overrun, reportOf } from "../turns/Overruns.ts"
@@ -119,6 +119,7 @@ export class TimeLimits {
     const evaluation = within === undefined ? exempt(run) : Option.getOrUndefined(withPromises(within, limitMs, run))
     if (evaluation === undefined) {
       evaluator.discard()
+      this.with.turns.crashes.end("stopped")
       return this.stoppedLate(slice, limitMs) ?? this.stopped(slice, limitMs)
     }
     slice.end()

@@ -1,6 +1,6 @@
 import { expect, it } from "@effect/vitest"
 import { Effect, Number, Random } from "effect"
-import { Recent } from "../../../src/replicated/replica/Recent.ts"
+import { Recent } from "../../src/internal/Recent.ts"
 
 it.effect.each([0, 1, 5])(
   "a cache keeps the latest values that fit, and at least one: seed and overhead %i",
