@@ -20,7 +20,7 @@ import type { Accepted } from "./payloads.ts"
 import { Backlog, type Item } from "./turns/Backlog.ts"
 import type { LateStops } from "./turns/LateStops.ts"
 import type { LongReads } from "./turns/LongReads.ts"
-import { culpritOf, defectAfter, lateMs } from "./turns/Overruns.ts"
+import { culpritOf, defectAfter, FatalOverrun, lateMs } from "./turns/Overruns.ts"
 import { shortTryMs } from "./turns/ShortTries.ts"
 import { sliceMs } from "./turns/Turns.ts"
 
@@ -235,7 +235,7 @@ export class Queries {
     if (reading !== undefined) return reading
     this.ran(job, limitMs, false)
     const ofMemory = turns.overruns.noteGrowth(job.runnable, limitMs, this.with.timers.heapGrowth?.())
-    if (ofMemory !== undefined) return this.stopped(job, limitMs, ofMemory, true)
+    if (ofMemory !== undefined) return this.stopped(job, limitMs, ofMemory)
     if (limitMs < turns.overruns.allowedMs(job.runnable)) return this.postponed(job, limitMs)
     return mayTryAgain && ms > limitMs + lateMs ? this.within(job, limitMs, false) : this.stopped(job, limitMs)
   }
@@ -305,16 +305,12 @@ export class Queries {
     return { exit, hasToldTime, obstacle, locks, basis }
   }
 
-  private stopped(
-    job: Job,
-    allowedMs: number,
-    defect = defectAfter(allowedMs, job.runnable),
-    isFatal = false,
-  ): Reading {
+  private stopped(job: Job, allowedMs: number, defect = defectAfter(allowedMs, job.runnable)): Reading {
     const { runnable } = job
     const { longReads, turns: { overruns } } = this.with
     const culprit = defect.hadFullLimit ? culpritOf(runnable) : undefined
     if (culprit !== undefined) overruns.add(runnable, culprit)
+    const isFatal = defect instanceof FatalOverrun
     longReads.ended(runnable, allowedMs, culprit === undefined ? undefined : { culprit, isFatal })
     return this.blame(job, defect)
   }

@@ -35,7 +35,7 @@ const maxRemembered = 1024
 const calmRuns = 32
 
 /** The least that is expected of a new actor, if its procedure cannot be stopped. It is enough to get no brief try. */
-export const unstoppableMs = 250
+const unstoppableMs = 250
 
 /** How often an actor has run a procedure lately. Each standing gets an equal share, so regular actors pass a burst of others. */
 export type Standing = "new" | "known" | "regular"

@@ -17,7 +17,6 @@ import type { Notice } from "../../machine/Chain.ts"
 import type { Runnable } from "../../machine/Runnable.ts"
 import type { LongRun } from "../../machine/WriteSet.ts"
 import type { Core } from "../core.ts"
-import { unstoppableMs } from "./Costs.ts"
 import { sendNotice } from "./notices.ts"
 import { briefMs, reportOf } from "./Overruns.ts"
 import { settlingMsAfter } from "./Turns.ts"
@@ -32,7 +31,7 @@ const noticeTimeoutMs = 1000
 const pauseMs = 100
 
 /** The pause before any node asks after a read. */
-const pauseAfter = (readMs: number): number => Math.max(settlingMsAfter(readMs), briefMs) + pauseMs
+const pauseAfter = (readMs: number): number => settlingMsAfter(readMs) + pauseMs
 
 /** A node gives up a claim that it has not used by then. */
 const unusedMs = 30_000
@@ -43,8 +42,11 @@ const marginMs = 3000
 /** Reads and writes wait for each other at most this long. The other node may be gone, or its time limit may be minutes. */
 const maxDeferralMs = defaultTimeLimitMs + marginMs
 
-/** Who may run a long read: this node, another one, or nobody yet. */
-type Claim = "free" | "asked" | "here" | "elsewhere" | "pausing"
+/**
+ * Who may run a long read. This node may if the log says so ("here"), or says nothing in time ("assumed"). It is "ending" until its
+ * second notice is in the log.
+ */
+type Claim = "free" | "asked" | "here" | "assumed" | "ending" | "elsewhere" | "pausing"
 
 type Dependencies = Pick<Core, "after" | "machine" | "origin" | "submit" | "turns">
 
@@ -53,12 +55,14 @@ export class LongReads {
   readonly listeners: Set<() => void> = new Set()
   private claim: Claim = "free"
   private cancelExpiry: (() => void) | undefined
+  /** The other process that has the claim. */
+  private holder: string | undefined
   /** Set while a long write holds the log. */
   private cancelHold: (() => void) | undefined
   /** The read that uses this node's claim, while it runs. */
   private running: Runnable | undefined
   /** A notice that was sent again may come twice, and its overrun must count once. */
-  private lastHeard: string | undefined
+  private lastEnd: string | undefined
   private readonly with: Dependencies
 
   constructor(dependencies: Dependencies) {
@@ -68,8 +72,10 @@ export class LongReads {
   /** Whether a read needs a notice. */
   isLong(runnable: Runnable): boolean {
     const { costs, overruns, shortTries } = this.with.turns
-    const seemsLong = costs.wasStoppedAfter(runnable) >= briefMs || costs.of(runnable) >= unannouncedMs.maximum ||
-      (costs.isUnstoppable(runnable) && costs.of(runnable) >= unstoppableMs)
+    // A guess may come from a run that was stopped.
+    const isRisky = costs.isUnstoppable(runnable) || !costs.hasEnded(runnable)
+    const seemsLong = costs.wasStoppedAfter(runnable) >= briefMs ||
+      costs.of(runnable) >= (isRisky ? briefMs : unannouncedMs.maximum)
     return seemsLong && !shortTries.isNeeded(runnable) &&
       this.unannouncedLimitOf(runnable) < overruns.allowedMs(runnable)
   }
@@ -78,23 +84,24 @@ export class LongReads {
   mustWait(runnable: Runnable): boolean {
     if (!this.isLong(runnable)) return false
     if (this.cancelHold !== undefined) return true
-    if (this.claim === "here") return false
+    if (this.hasClaim) return false
     if (this.claim === "free") this.ask(runnable)
     return true
   }
 
   /** Notes a write set in the log, and its hold if it asks for one. */
-  installed(holdMs: number | undefined): void {
-    if (holdMs === undefined && this.cancelHold === undefined) return
+  installed(origin: string, holdMs: number | undefined): void {
+    if (holdMs === undefined) return this.endHold()
     this.cancelHold?.()
-    this.cancelHold = undefined
-    if (holdMs === undefined) this.listeners.forEach((listener) => listener())
-    else this.cancelHold = this.with.after(Math.min(holdMs, maxDeferralMs), () => this.installed(undefined))
+    this.cancelHold = this.with.after(Math.min(holdMs, maxDeferralMs), () => this.endHold())
+    // A node that writes instead of reading gives up its claim. Requests do not count during a hold.
+    const isGivenUp = origin === (this.hasClaim ? this.with.origin : this.holder)
+    if (isGivenUp || this.claim === "asked") this.become("free")
   }
 
   /** Returns the time limit of a read that begins now. If that is less than it is allowed, a stop only shows that it is long. */
   begin(runnable: Runnable): number {
-    this.running = this.claim === "here" && this.isLong(runnable) ? runnable : undefined
+    this.running = this.hasClaim && this.isLong(runnable) ? runnable : undefined
     return this.running === undefined ? this.unannouncedLimitOf(runnable) : this.with.turns.overruns.allowedMs(runnable)
   }
 
@@ -102,8 +109,7 @@ export class LongReads {
   ended(runnable: Runnable, ms: number, stop?: Pick<LongRun, "culprit" | "isFatal" | "nextTryMs">): void {
     if (this.running !== runnable) return
     this.running = undefined
-    // Other nodes may have waited, and must be able to ask first.
-    this.become("pausing", pauseAfter(ms) + pauseMs)
+    this.become("ending", noticeTimeoutMs)
     const run = { ...reportOf(runnable, ms), ...stop }
     sendNotice(this.with, { _tag: "Ended", origin: this.with.origin, run }, marginMs)
   }
@@ -116,22 +122,44 @@ export class LongReads {
   }
 
   /** Takes a notice from the log. */
-  hear({ _tag, origin, run }: Notice): void {
-    const { lostRuns } = this.with.turns.overruns
-    if (_tag === "Ended") lostRuns.hear(origin, run)
-    if (origin === this.with.origin) {
-      if (_tag === "Begins" && this.claim === "asked") this.become("here", unusedMs)
-      return
-    }
-    const text = JSON.stringify([_tag, origin, run])
-    if (text === this.lastHeard) return
-    this.lastHeard = text
-    if (_tag === "Ended") this.with.turns.hear(run)
-    else this.with.turns.costs.note(run, briefMs, false)
-    const wins = _tag === "Begins" && this.claim !== "here" && this.claim !== "elsewhere"
-    if (wins) lostRuns.begins(origin, run, run.ms)
-    if (_tag === "Begins" && this.claim !== "here") this.become("elsewhere", run.ms + marginMs)
-    else if (this.claim === "elsewhere") this.become("pausing", pauseAfter(run.ms))
+  hear(notice: Notice): void {
+    if (notice._tag === "Ended") this.hearEnd(notice)
+    else if (this.cancelHold === undefined) this.hearRequest(notice)
+  }
+
+  private get hasClaim(): boolean {
+    return this.claim === "here" || this.claim === "assumed"
+  }
+
+  private endHold(): void {
+    if (this.cancelHold === undefined) return
+    this.cancelHold()
+    this.cancelHold = undefined
+    this.listeners.forEach((listener) => listener())
+  }
+
+  private hearRequest({ origin, run }: Notice): void {
+    const { costs, overruns } = this.with.turns
+    const isOwn = origin === this.with.origin
+    if (!isOwn) costs.note(run, briefMs, false)
+    if (this.claim === "here" || this.claim === "elsewhere" || this.claim === "ending") return
+    this.lastEnd = undefined
+    if (isOwn) return this.become("here", unusedMs)
+    this.become("elsewhere", run.ms + marginMs)
+    this.holder = origin
+    overruns.lostRuns.begins(origin, run, run.ms)
+  }
+
+  private hearEnd({ origin, run }: Notice): void {
+    const { turns } = this.with
+    turns.overruns.lostRuns.hear(origin, run)
+    const text = JSON.stringify([origin, run])
+    if (text === this.lastEnd) return
+    this.lastEnd = text
+    if (origin !== this.with.origin) turns.hear(run)
+    // Other nodes may have waited, and must be able to ask first.
+    else if (this.claim === "ending") this.become("pausing", pauseAfter(run.ms) + pauseMs)
+    if (origin === this.holder) this.become("pausing", pauseAfter(run.ms))
   }
 
   private unannouncedLimitOf(runnable: Runnable): number {
@@ -144,7 +172,7 @@ export class LongReads {
   private ask(runnable: Runnable): void {
     const { after, origin, turns } = this.with
     this.claim = "asked"
-    this.cancelExpiry = after(noticeTimeoutMs, () => this.become("here", unusedMs))
+    this.cancelExpiry = after(noticeTimeoutMs, () => this.become("assumed", unusedMs))
     sendNotice(
       this.with,
       { _tag: "Begins", origin, run: reportOf(runnable, turns.overruns.allowedMs(runnable)) },
@@ -156,9 +184,10 @@ export class LongReads {
   private become(claim: Claim, forMs?: number): void {
     this.cancelExpiry?.()
     this.claim = claim
+    this.holder = undefined
     this.cancelExpiry = forMs === undefined ? undefined : this.with.after(forMs, () => this.become("free"))
     if (claim === "elsewhere") this.with.turns.deferLongRuns(maxDeferralMs)
     else this.with.turns.endDeferral()
-    if (claim === "free" || claim === "here") this.listeners.forEach((listener) => listener())
+    if (claim === "free" || this.hasClaim) this.listeners.forEach((listener) => listener())
   }
 }

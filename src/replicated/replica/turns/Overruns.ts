@@ -79,9 +79,12 @@ export const defectAfter = (allowedMs: number, { limitMs, procedure }: Runnable)
     false,
   )
 
+/** The defect of a run that would have ended its node. */
+export class FatalOverrun extends Overrun {}
+
 /** The defect of a handler that was about to fill the heap. */
 const tooGreedy = (ms: number): Overrun =>
-  new Overrun(
+  new FatalOverrun(
     `it was stopped after ${
       inWords(Math.round(ms))
     }, because it was filling the node's memory; look for an endless loop, or ` +
@@ -90,7 +93,7 @@ const tooGreedy = (ms: number): Overrun =>
   )
 
 const endsNodes = (): Overrun =>
-  new Overrun(
+  new FatalOverrun(
     "it was stopped, because its node had ended during an earlier try, and not for the first time; look for a loop that " +
       "fills the memory, or for a crash in native code",
     true,

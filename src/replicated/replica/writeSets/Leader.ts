@@ -237,7 +237,7 @@ export class Leader {
     const { held, with: { hasReplayed, longReads, origin, turns } } = this
     if (entries > 0 || own === undefined) turns.used("calls", 0)
     turns.overruns.lostRuns.hear(head.origin, longRun)
-    longReads.installed(holdMs)
+    longReads.installed(head.origin, holdMs)
     if (own === undefined) {
       this.overtaken()
       // A hold that this node gave up may still reach the log. The others then wait for its next batch.

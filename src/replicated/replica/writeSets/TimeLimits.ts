@@ -23,7 +23,16 @@ import { contain } from "../Defects.ts"
 import { maxOverruns } from "../limits.ts"
 import { slowMs } from "../turns/Costs.ts"
 import type { LateStops } from "../turns/LateStops.ts"
-import { briefMs, culpritOf, defectAfter, lateMs, nameOfRun, overrun, reportOf } from "../turns/Overruns.ts"
+import {
+  briefMs,
+  culpritOf,
+  defectAfter,
+  FatalOverrun,
+  lateMs,
+  nameOfRun,
+  overrun,
+  reportOf,
+} from "../turns/Overruns.ts"
 import { shortTryMs } from "../turns/ShortTries.ts"
 import { sliceMs } from "../turns/Turns.ts"
 import type { Plan, Slice, Timed } from "./Slice.ts"
@@ -197,7 +206,7 @@ export class TimeLimits {
     const isAlone = this.holdsLog || this.isPlanned(last, plan)
     this.restAfter(last, plan)
     if (ms >= longMs) this.knownLong.set(nameOf(runnable), true)
-    if (ofMemory !== undefined) return this.overran(last, ms, ofMemory, true)
+    if (ofMemory !== undefined) return this.overran(last, ms, ofMemory)
     // A first stop may be the fault of a busy machine.
     const isAtFault = ms >= nearly * allowedMs && (isAlone || allowedMs < runnable.limitMs)
     if (isAtFault && !this.excuses(last.run, elapsedMs - limitMs)) {
@@ -227,11 +236,14 @@ export class TimeLimits {
     return tryAgain
   }
 
-  private overran({ run, runnable }: Timed, allowedMs: number, defect: Overrun, isFatal = false): Spoiled {
+  private overran({ run, runnable }: Timed, allowedMs: number, defect: Overrun): Spoiled {
     if (defect.hadFullLimit) {
       const culprit = culpritOf(runnable)
       this.with.turns.overruns.add(runnable, culprit)
-      this.longRun = { ...reportOf(runnable, allowedMs, culprit), ...isFatal && { isFatal } }
+      this.longRun = {
+        ...reportOf(runnable, allowedMs, culprit),
+        ...defect instanceof FatalOverrun && { isFatal: true },
+      }
     }
     return this.blame([run], defect)
   }
