@@ -1,10 +1,11 @@
 /** A new version whose code loops on stored data. The stops are real, but the long limits are shortened. */
-import { Schema } from "effect"
+import { Result, Schema } from "effect"
 import { describe, expect, it } from "vitest"
 import { Migration, Table } from "@synod/synod"
 import { within } from "../../../src/internal/time/timeLimit.ts"
 import { Timers } from "../../../src/internal/time/Timers.ts"
-import { withinProcessorTime } from "../../../src/replicated/machine/codec/RowLimits.ts"
+import { noKeys, Row } from "../../../src/model/table/Rows.ts"
+import { RowLimits, withinProcessorTime } from "../../../src/replicated/machine/codec/RowLimits.ts"
 import { watchdogOf } from "../../../src/replicated/replica/core.ts"
 import { Deployed } from "../Deployed.ts"
 
@@ -33,7 +34,7 @@ const limit = ({ bench: { machine } }: Pick<Deployed<unknown>, "bench">) => {
   const timers = Timers.defaultValue()
   const shortened: typeof within = (ms, run) => {
     const result = within(ms < 1000 ? ms : 500, run)
-    if (result._tag === "None" && ms >= 5000) stops.push(Math.floor(ms / 1000))
+    if (result._tag === "None" && ms >= 1000) stops.push(Math.floor(ms / 1000))
     return result
   }
   const processorMs = () => 1000 * timers.processorMs!()
@@ -66,9 +67,22 @@ describe.each(Object.entries(versions))("A row that loops in %s", (code, [schema
       expect(service.look((items) => Table.get(items, 1))).toMatchObject({ value: { id: 1, n: 1 } })
       service.do((items) => Table.set(items, { id: bad, n: 1 }))
       expect(service.report.tables[0]!.refused.count).toBe(0)
-      expect(stops).toEqual([5])
+      expect(stops).toEqual([1])
     },
   )
+})
+
+it("the rows after an endless one still share their limits", () => {
+  let limits = 0
+  const counted: typeof within = (ms, run) => (limits++, within(ms, run))
+  const table = new RowLimits({ ...watchdogOf(Timers.defaultValue())!, within: counted })
+  const rows = Array.from({ length: 3000 }, (_, id) => [id - 1, new Row(id, noKeys, 1, 0)] as const)
+  const results = table.map(
+    rows,
+    (key, row) => Result.try(() => table.run({ code: "bits", key, row, run: () => bitsOf(Number(key)) })),
+  )
+  expect(results.filter(([, , result]) => Result.isFailure(result())).map(([key]) => key).toArray()).toEqual([-1])
+  expect(limits).toBeLessThan(300)
 })
 
 it("if all rows loop, the check of their table ends early, and their migration does not begin", () => {
@@ -102,5 +116,5 @@ it("a stop without the processor is followed by longer tries", () => {
     10,
     () => bitsOf(-1),
   )
-  expect(tries).toEqual([10, 40, 160])
+  expect(tries).toEqual([10, 30, 90])
 })

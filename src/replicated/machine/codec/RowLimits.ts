@@ -11,20 +11,19 @@ import { Option, Result } from "effect"
 import { Recent } from "../../../internal/Recent.ts"
 import type { Key } from "../../../model/table/Key.ts"
 import type { Row } from "../../../model/table/Rows.ts"
-import { defaultTimeLimitMs } from "../annotations.ts"
 import { bytesOf } from "../deploy/room.ts"
 import type { Watchdog } from "../slice.ts"
 import { digestOfRow } from "../stored/Stored.ts"
 
 /** The rows that share a limit, at most. No further one begins after `ms`. */
-const group = { rows: 256, length: 262_144, ms: 2, limitMs: 100 }
+const group = { rows: 256, length: 262_144, ms: 2, limitMs: 30 }
 
 /** A long row gets more time. */
 const bytesPerMs = 1000
 
 /** The tries of a step, after so many overruns in its table. A single short try could fall into a garbage collection. */
 const triesAfter = (overruns: number): ReadonlyArray<number> =>
-  overruns === 0 ? [defaultTimeLimitMs] : overruns < 4 ? [250] : [10, 25]
+  overruns === 0 ? [1000] : overruns < 4 ? [250] : [10, 25]
 
 const fading = 0.99
 
@@ -32,11 +31,11 @@ const fading = 0.99
 const maxRemembered = 65_536
 
 /** On a busy machine, a function gets up to this many times its limit. */
-const maxStretch = 16
+const maxStretch = 9
 
 /** Like `within`, but it tries again with more time if the process has had the processor for less than a third of the limit. */
 export const withinProcessorTime = <A>(watchdog: Watchdog, limitMs: number, run: () => A): Option.Option<A> => {
-  for (let stretch = 1;; stretch *= 4) {
+  for (let stretch = 1;; stretch *= 3) {
     let beginMs = Infinity
     const result = watchdog.within(stretch * limitMs, () => {
       beginMs = watchdog.processorMs()
@@ -80,13 +79,20 @@ function* groupsOf(entries: Iterable<Entry>): Generator<Array<Entry>> {
   yield open
 }
 
-const applyToSome = <A>(entries: ReadonlyArray<Entry>, steps: Steps<A>, { clock }: Watchdog): Map<Entry, A> => {
-  const untilMs = clock() + group.ms
+/** The results of the first rows; none if the very first is stopped. */
+const applyToSome = <A>(entries: ReadonlyArray<Entry>, steps: Steps<A>, { clock, within }: Watchdog): Map<Entry, A> => {
+  const stopMs = clock() + group.limitMs
   const results = new Map<Entry, A>()
-  for (const entry of entries) {
-    results.set(entry, steps(...entry))
-    if (clock() >= untilMs) break
-  }
+  within(group.limitMs, () => {
+    const untilMs = clock() + group.ms
+    for (const entry of entries) {
+      const result = steps(...entry)
+      const nowMs = clock()
+      // Native code may have turned the stop into an error.
+      if (nowMs < stopMs) results.set(entry, result)
+      if (nowMs >= untilMs) return
+    }
+  })
   return results
 }
 
@@ -98,6 +104,8 @@ export class RowLimits {
   private readonly endless = new Recent<true>(maxRemembered)
   /** A stop skips `finally`, so it leaves its step here. */
   private underWay: Step<unknown> | undefined
+  /** Whether the latest row was too slow to share a limit. The next one may be like it. */
+  private wasSlow = false
   private limitsEachStep = false
   private readonly watchdog: Watchdog | undefined
 
@@ -165,15 +173,13 @@ export class RowLimits {
     steps: Steps<A>,
     watchdog: Watchdog,
   ): Generator<readonly [Key, Row, () => A]> {
-    /** `undefined` after a stop. */
-    let ahead: Map<Entry, A> | undefined = this.hasOverruns ? undefined : new Map()
+    let ahead = new Map<Entry, A>()
     const resultOf = (entry: Entry, at: number): A => {
-      if (ahead?.has(entry) === false) {
-        ahead = Option.getOrUndefined(
-          watchdog.within(group.limitMs, () => applyToSome(entries.slice(at), steps, watchdog)),
-        )
-      }
-      return ahead?.get(entry) ?? this.stepByStep(() => steps(...entry))
+      if (!ahead.has(entry) && !this.wasSlow) ahead = applyToSome(entries.slice(at), steps, watchdog)
+      const beginMs = watchdog.clock()
+      const result = ahead.get(entry) ?? this.stepByStep(() => steps(...entry))
+      this.wasSlow = watchdog.clock() - beginMs >= group.limitMs
+      return result
     }
     for (const [at, entry] of entries.entries()) yield [entry[0], entry[1], () => resultOf(entry, at)]
   }
