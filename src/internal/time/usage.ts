@@ -35,22 +35,27 @@ const processMs = (): number => {
 let beforeMs = 0
 let beforeBytes = 0
 let lookedMs = -Infinity
-let stoppedMs = -Infinity
+
+/** The latest function that was stopped: what the heap held without it, and what it had added. */
+let stopped = { name: "", untilMs: -Infinity, baseBytes: 0, addedBytes: 0 }
 
 /** Call it before a function begins. */
 export const markUsage = (nowMs: number): void => {
   if (nowMs < lookedMs + freshMs) return
   lookedMs = nowMs
   beforeMs = processMs()
-  beforeBytes = nowMs < stoppedMs + garbageMs ? Math.min(beforeBytes, oldBytes()) : oldBytes()
+  beforeBytes = oldBytes()
 }
 
-/** The part of the free heap that the function has filled which was just stopped. */
-export const heapGrowth = (): number => {
+/** The part of the free heap that the function has filled which was just stopped. All its tries must have the same name. */
+export const heapGrowth = (name: string): number => {
   const nowMs = performance.now()
-  if (nowMs >= stoppedMs + garbageMs) stoppedMs = nowMs
-  const freeBytes = builtin("node:v8").getHeapStatistics().heap_size_limit - beforeBytes
-  return Math.max(0, oldBytes() - beforeBytes) / freeBytes
+  const isAgain = name === stopped.name && nowMs < stopped.untilMs
+  const garbageBytes = isAgain ? Math.min(stopped.addedBytes, Math.max(0, beforeBytes - stopped.baseBytes)) : 0
+  const baseBytes = beforeBytes - garbageBytes
+  const addedBytes = Math.max(0, oldBytes() - baseBytes)
+  stopped = { name, untilMs: nowMs + garbageMs, baseBytes, addedBytes }
+  return addedBytes / (builtin("node:v8").getHeapStatistics().heap_size_limit - baseBytes)
 }
 
 /** About the processor time of the function that was just stopped. */

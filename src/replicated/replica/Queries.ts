@@ -234,7 +234,8 @@ export class Queries {
     const { ms, reading } = this.attempt(job, limitMs)
     if (reading !== undefined) return reading
     this.ran(job, limitMs, false)
-    const ofMemory = turns.overruns.noteGrowth(job.runnable, limitMs, this.with.timers.heapGrowth?.())
+    const growth = this.with.timers.heapGrowth?.(job.runnable.procedure)
+    const ofMemory = turns.overruns.noteGrowth(job.runnable, limitMs, growth)
     if (ofMemory !== undefined) return this.stopped(job, limitMs, ofMemory)
     if (limitMs < turns.overruns.allowedMs(job.runnable)) return this.postponed(job, limitMs)
     return mayTryAgain && ms > limitMs + lateMs ? this.within(job, limitMs, false) : this.stopped(job, limitMs)

@@ -59,6 +59,8 @@ const tryAgain: Spoiled = { refusal: undefined }
 export interface Hold {
   readonly limitMs: number
   readonly isGranted: boolean
+  /** Whether it is to replace a granted one. Others wait for that, so the node must ask even if it no longer leads. */
+  readonly isExtension?: boolean
   /** The run that needs it. */
   readonly runnable?: Runnable | undefined
 }
@@ -81,7 +83,7 @@ export class TimeLimits {
 
   /** Whether other leaders wait for this node's next batch. */
   get holdsLog(): boolean {
-    return this.hold?.isGranted === true
+    return this.hold !== undefined && (this.hold.isGranted || this.hold.isExtension === true)
   }
 
   /** The hold for which the leader must ask before its next batch, in which this slow run has its turn. */
@@ -201,7 +203,11 @@ export class TimeLimits {
     const { afterMs, canWait, runnable } = last
     const ms = limitMs - afterMs
     this.with.turns.ran(runnable, ms, false)
-    const ofMemory = this.with.turns.overruns.noteGrowth(runnable, ms, this.with.timers.heapGrowth?.())
+    const ofMemory = this.with.turns.overruns.noteGrowth(
+      runnable,
+      ms,
+      this.with.timers.heapGrowth?.(runnable.procedure),
+    )
     const allowedMs = this.allowedMs(runnable)
     const isAlone = this.holdsLog || this.isPlanned(last, plan)
     this.restAfter(last, plan)
@@ -215,12 +221,9 @@ export class TimeLimits {
     }
     if (canWait && !isAlone && this.with.turns.isSlow(runnable)) return tryAgain
     if (canWait && ms >= longMs && !this.holdsLog) return tryAgain
-    const nextTryMs = this.with.turns.overruns.nextTryMs(runnable)
-    if (!canWait || ms < longMs || nextTryMs === undefined) {
-      return this.need(Math.ceil(2 * afterMs) + allowedMs + slackMs, runnable)
-    }
+    if (!canWait || ms < longMs) return this.need(Math.ceil(2 * afterMs) + allowedMs + slackMs, runnable)
     // This node may have lost the lead, so its next batch ends the hold, and tells the next leader.
-    this.longRun = { ...reportOf(runnable, ms), nextTryMs }
+    this.longRun = { ...reportOf(runnable, ms), nextTryMs: allowedMs }
     return tryAgain
   }
 
@@ -232,7 +235,7 @@ export class TimeLimits {
   }
 
   private need(limitMs: number, runnable?: Runnable): Spoiled {
-    this.hold = { limitMs, isGranted: false, runnable }
+    this.hold = { limitMs, isGranted: false, isExtension: this.holdsLog, runnable }
     return tryAgain
   }
 
