@@ -17,7 +17,7 @@ import { rateLimiter } from "../../network/websocket/rateLimiter.ts"
 import * as ThrottledWarnings from "../../network/websocket/throttledWarnings.ts"
 import { Replica } from "../replica/Replica.ts"
 import { SharedRoom } from "../replica/SharedRoom.ts"
-import { answerTooLarge, changesTooLarge, encodeWithinLimit, withoutLongest } from "../wire/answers.ts"
+import { fitted } from "../wire/answers.ts"
 import type { ReplicaService } from "../wire/Connection.ts"
 import { decodeRequests, encodeResponse, payloadLength } from "../wire/frames.ts"
 import { maxAnswerBytes } from "../wire/limits.ts"
@@ -272,17 +272,11 @@ class ClientSocket {
     if (job !== undefined) this.with.scheduler.finish(this.client.flow, job, length)
   }
 
-  /** Sends a response, or ends its request if it is too long. Of a part, it ends the queries with the longest answer. */
+  /** Sends a response, and ends the requests whose answers are too long for that. */
   private respondWithinLimit(response: Response): number {
-    const text = encodeWithinLimit(response)
-    if (text !== undefined) return this.respond(response, text)
-    if (response._tag !== "Answered" || response.part === undefined) {
-      this.end(response._tag === "Answered" ? answerTooLarge(response.id) : changesTooLarge(response.id))
-      return maxAnswerBytes
-    }
-    const [longest, rest] = withoutLongest(response.part)
-    for (const id of longest) if (this.watches.has(id)) this.end(answerTooLarge(id))
-    return this.respondWithinLimit({ ...response, part: rest })
+    const { refusals, rest } = fitted(response)
+    for (const refusal of refusals) if (refusal.id === response.id || this.watches.has(refusal.id)) this.end(refusal)
+    return rest === undefined ? maxAnswerBytes : this.respond(...rest)
   }
 
   /** Gives a request its last response. If it is a watch or a live query, the replica ends it too. */

@@ -19,7 +19,7 @@ const lengthOf = ({ exit }: Part["answers"][number]): number =>
   exit === undefined ? 0 : isHopeless(exit) ? Infinity : jsonOfExit(exit).length
 
 /** The ids of the queries with the longest answer in a part, and the rest of it. */
-export const withoutLongest = ({ answers, isComplete }: Part): readonly [ReadonlyArray<number>, Part] => {
+const withoutLongest = ({ answers, isComplete }: Part): readonly [ReadonlyArray<number>, Part] => {
   const longest = answers.reduce((most, answer) => lengthOf(answer) > lengthOf(most) ? answer : most)
   return [longest.queries, { answers: answers.filter((answer) => answer !== longest), isComplete }]
 }
@@ -57,3 +57,22 @@ export const changesTooLarge = (id: number, limit: string = `${maxAnswerBytes} b
     `the changes of one call have more than ${limit} of JSON, the most that a node sends: publish less in one call. ` +
       "To go on, read the state, and watch from there",
   )
+
+/** What a node sends of a response. */
+export interface Fitted {
+  /** The last responses of the requests whose answers are too long. */
+  readonly refusals: ReadonlyArray<Invalid>
+  /** What is left of the response, and its JSON. */
+  readonly rest?: readonly [response: Response, text: string]
+}
+
+/** Holds a response to the limit. Of a part, it ends the queries with the longest answers. */
+export const fitted = (response: Response): Fitted => {
+  const text = encodeWithinLimit(response)
+  if (text !== undefined) return { refusals: [], rest: [response, text] }
+  if (response._tag !== "Answered") return { refusals: [changesTooLarge(response.id)] }
+  if (response.part === undefined) return { refusals: [answerTooLarge(response.id)] }
+  const [longest, part] = withoutLongest(response.part)
+  const others = fitted({ ...response, part })
+  return { ...others, refusals: [...longest.map(answerTooLarge), ...others.refusals] }
+}

@@ -49,6 +49,7 @@ import { NodeDown } from "../simulation/Cluster.ts"
 import { Gate } from "../simulation/Hardware.ts"
 import { Cluster } from "../simulation/mod.ts"
 import { OwnProcessor, type RunCost } from "../simulation/Processor.ts"
+import { connectWithinLimit } from "./answerLimit.ts"
 import * as SimulatedKeys from "./keys.ts"
 import * as Peers from "./peers.ts"
 import type { Outcome, PeerPort, PortRegistry } from "./peers.ts"
@@ -389,7 +390,9 @@ export const transport = (
       const queue = yield* Queue.unbounded<Sent>()
       sent = queue
       const connection = yield* Effect.acquireRelease(
-        Effect.sync(() => connect((response) => processor.emit(() => isOver ? undefined : responded(response)))),
+        Effect.sync(() =>
+          connectWithinLimit(connect, (response) => processor.emit(() => isOver ? undefined : responded(response)))
+        ),
         ({ close }) => Effect.sync(close),
       )
       // As the welcome on a WebSocket does. The first ping has left before anybody could hear it.

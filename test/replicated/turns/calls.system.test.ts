@@ -7,6 +7,7 @@ import { busyFor, TestCluster } from "@synod/synod/testing"
 import { NodeId } from "../../../src/model/NodeId.ts"
 import { Link } from "../../../src/network/mod.ts"
 import { make } from "../../../src/replicated/client/ReplicatedClient.ts"
+import { Overruns } from "../../../src/replicated/replica/turns/Overruns.ts"
 import * as Site from "../../../src/testing/cluster/Site.ts"
 import { startFreeRun } from "../../../src/testing/simulation/Run.ts"
 
@@ -398,3 +399,37 @@ it.effect.each([1, 2, 3, 4])(
       Effect.provideService(References.MinimumLogLevel, "None"),
     ),
 )
+
+it.effect.each([1, 2, 3])(
+  "a long run that is stopped for a look at the heap ends its hold, although its node no longer leads (seed %i)",
+  (seed) =>
+    Effect.gen(function* () {
+      const { noteGrowth } = Overruns.prototype
+      // At this rate, the heap allows two seconds. But it grows no further.
+      const spy = vi.spyOn(Overruns.prototype, "noteGrowth").mockImplementation(function (this: Overruns, run, ms) {
+        return noteGrowth.call(this, run, ms, 0.054)
+      })
+      yield* Effect.addFinalizer(() => Effect.sync(() => spy.mockRestore()))
+      const at = yield* Mill.client
+      yield* at("long").Later({ ms: 3000 })
+      const call = Effect.delay(Effect.timed(at("healthy").Pour({ length: 1 })), 100)
+      const waits = (yield* Effect.replicateEffect(call, 60)).map(([took]) =>
+        Math.round(Duration.toMillis(took) / 1000)
+      )
+      expect(waits.filter((seconds) => seconds > 0)).toEqual([2, 3])
+      expect(yield* at("long").Weigh({ ms: 0 })).toBe(1)
+    }).pipe(
+      Effect.scoped,
+      Effect.provide(TestCluster.layer({ services: [server], timeLimits: true, seed })),
+      Effect.provideService(References.MinimumLogLevel, "None"),
+    ),
+)
+
+it.effect("a test cluster refuses a read and a live query that a real node could not send", () =>
+  Effect.gen(function* () {
+    const huge = { length: 2 ** 26 }
+    const refusal = { _tag: "Rejected", code: "TooLarge" }
+    expect(yield* Effect.flip(Effect.asVoid((yield* Mill.client)("a").Show(huge)))).toMatchObject(refusal)
+    expect(yield* Effect.flip(Stream.runDrain(Stream.take(Mill.live("a").Show(huge), 1)))).toMatchObject(refusal)
+    expect(yield* (yield* Mill.client)("a").Show({ length: 2 ** 24 })).toHaveLength(2 ** 24)
+  }).pipe(onCluster))
