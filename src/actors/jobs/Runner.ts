@@ -110,6 +110,9 @@ const logDefect = (cause: Cause.Cause<unknown>): Effect.Effect<void> =>
     () => Effect.logError(`a job has died, and ${unprintable}`),
   )
 
+/** A Schedule may retry for ever, so the log shows attempts 10, 100, 1000 and so on. */
+const isWorthWarning = (attempt: number): boolean => attempt > 1 && Number.isInteger(Math.log10(attempt))
+
 /** How an attempt has ended. A retry comes with its running Schedule. */
 type Conclusion =
   | Exclude<Outcome, { readonly _tag: "Failed" }>
@@ -263,11 +266,12 @@ export class Runner {
     return ended(failureOfSize(part, [held, ending], maxReportBytes, envelopeBytes) ?? ending)
   }
 
-  private report({ held: { id } }: Claimed, lease: Lease, conclusion: Conclusion): Effect.Effect<void> {
+  private report({ attempt, held: { id } }: Claimed, lease: Lease, conclusion: Conclusion): Effect.Effect<void> {
     return Effect.gen({ self: this }, function* () {
       if (conclusion._tag === "Retry") {
         const { error, history, pause, running } = conclusion
         const pauseMs = toMs(pause)
+        if (isWorthWarning(attempt)) yield* Effect.logWarning(`attempt ${attempt} has failed, and is retried: ${error}`)
         if (yield* lease.report({ _tag: "Failed", error, history, pauseMs })) this.retries.keep(id, running)
       } else if (conclusion._tag === "Ended") {
         this.retries.forget(id)

@@ -8,6 +8,7 @@
  */
 import { Clock, Context, Effect, Number, Scheduler } from "effect"
 import { memoize } from "effect/Function"
+import { violated } from "../../internal/invariant.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 
 /** After the process has stood still for so long, all attempts pause for a moment. Shorter blocks add up. */
@@ -59,7 +60,8 @@ class Pace {
     after(delayMs, () => {
       const ms = this.waitMs(after)
       if (ms > 0) return this.resumeNext(ms, after)
-      this.resting[0]?.()
+      const resume = this.resting[0] ?? violated("a timer is set, but no fiber rests")
+      resume()
       this.resting.shift()
       if (this.resting.length > 0) this.resumeNext(restMs, after)
     })

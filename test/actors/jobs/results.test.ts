@@ -200,3 +200,13 @@ inCluster("a worker logs the stack of a defect, also if onResult takes the failu
   yield* Effect.andThen(buggy.enqueue(["a"]), Effect.sleep("1 second"))
   expect(lines).toEqual([expect.stringMatching(/a bug[^]*readsNull/)])
 }, buggyProgram)
+
+const failing = probe(() => Effect.fail("down"))
+const failingProgram = reporting(untaken(failing.job))
+inCluster("a worker warns, less and less often, of a job that is retried for ever", function* () {
+  const lines: Array<string> = []
+  const logger = Logger.make(({ message }) => void lines.push(String(message)))
+  yield* Effect.provide(startProcess("worker", failingProgram.services[0]!), Logger.layer([logger]))
+  yield* Effect.andThen(failing.enqueue(["a"]), Effect.sleep("2 minutes"))
+  expect(lines).toEqual([10, 100].map((attempt) => `attempt ${attempt} has failed, and is retried: down`))
+}, failingProgram)
