@@ -153,7 +153,9 @@ export class Room {
     }
     if ((this.sent += Outbox.weightOf(draft)) > limits.maxRunWeight) {
       return Result.fail(
-        `one run may send at most ${limits.maxRunWeight / 2 ** 20} Mi characters, so send less at a time`,
+        `one run may send at most ${
+          limits.maxRunWeight / 2 ** 20
+        } Mi characters, so a retry will not help; send less at a time`,
       )
     }
     if (handled === undefined) return this.charge(draft, place)

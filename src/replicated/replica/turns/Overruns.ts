@@ -61,11 +61,12 @@ const groupOf = ({ isDue, isRetry, procedure }: Grouped): string =>
 
 const inWords = (ms: number): string => Duration.format(Duration.millis(ms))
 
+const moreTime = "give the procedure a longer TimeLimit (an onResult or onDue must split its work instead)"
+
 /** The defect of a handler that has exceeded its time limit. */
 export const overrun = (limitMs: number): Overrun =>
   new Overrun(
-    `it was stopped after ${inWords(limitMs)}; look for an endless loop, read large ranges in pages, or give the ` +
-      "procedure a longer TimeLimit",
+    `it was stopped after ${inWords(limitMs)}; look for an endless loop, read large ranges in pages, or ${moreTime}`,
     true,
   )
 
@@ -75,7 +76,7 @@ export const defectAfter = (allowedMs: number, { limitMs, procedure }: Runnable)
     `it was stopped after ${
       inWords(allowedMs)
     }, because an earlier run of ${procedure} had used up its time limit of ` +
-      `${inWords(limitMs)}, or its memory; look for an endless loop, or give the procedure a longer TimeLimit`,
+      `${inWords(limitMs)}, or its memory; look for an endless loop, or ${moreTime}`,
     false,
   )
 
@@ -99,8 +100,7 @@ const endsNodes = (): Overrun =>
     true,
   )
 
-const nativeCure =
-  "look for an endless loop, move long calls of native code into a job, or give the procedure a longer TimeLimit"
+const nativeCure = `look for an endless loop, move long calls of native code into a job, or ${moreTime}`
 
 /** The defect of a handler that has exceeded its time limit, and could not be stopped then. */
 export const nativeOverrun = (ms: number): Overrun =>
