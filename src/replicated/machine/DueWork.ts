@@ -3,14 +3,14 @@
  *
  * @module
  */
-import { Cause, Exit, Schema } from "effect"
+import { Cause, Exit, Result, Schema } from "effect"
 import * as ClusterVersion from "./ClusterVersion.ts"
 import { type DueRow, DueRows, Skipped } from "./DueRows.ts"
 import { describeDefect } from "./EntryContext.ts"
 import { maxDueRowsPerBatch, maxRunsPerDeadline } from "./limits.ts"
 import { checkOutcome } from "./outcome.ts"
 import type { Compiled, OnDefect } from "./Procedure.ts"
-import type { Overrun } from "./Runnable.ts"
+import { Overrun } from "./Runnable.ts"
 import type { Body, Call, DueOutcome } from "./Service.ts"
 import type { Handled, OnCopy, State } from "./State.ts"
 import { timeOf, type Timestamp } from "./Timestamp.ts"
@@ -24,6 +24,8 @@ export interface DueService<Frame> {
   readonly validateAndFreeze: (returned: unknown, frame: Frame) => unknown
   /** The defect that has ended an earlier try of this run, if it must not be tried again. */
   readonly overrunIn: (frame: Frame) => Overrun | undefined
+  /** Whether a run's defect may be given to `onStop`. Not if it has met an obstacle, or must keep its outcome in every version. */
+  readonly mayPassOn: (frame: Frame) => boolean
   readonly invoke: <A>(
     where: string,
     frame: Frame,
@@ -171,10 +173,7 @@ export class DueWork<Frame> {
       const row = nextRow === undefined ? this.rows.firstAt(timestamp) : nextRow()
       if (row === undefined) break
       this.handledRows++
-      const before = this.instance.state()
-      const frame = next(`${this.service.name}.${row.table.name}`, row)
-      // Other services have just done their due work. In a cycle, that may have changed or removed the row.
-      if (this.instance.state() === before) this.runRow(row, timestamp, frame)
+      this.runRow(row, timestamp, next)
       this.runDeadlines(timestamp.nowMs, next)
     }
   }
@@ -231,23 +230,45 @@ export class DueWork<Frame> {
     }
   }
 
-  private runRow(row: DueRow, timestamp: Timestamp, frame: Frame): void {
+  /** `refusal` says why the result of its last run could not be stored. Then `onStop` runs, and not the handler. */
+  private runRow(row: DueRow, timestamp: Timestamp, next: NextFrame<Frame>, refusal?: Overrun): void {
     const where = `${this.service.name}.${row.table.name}`
-    const overrun = this.instance.overrunIn(frame)
+    const before = this.instance.state()
+    const frame = next(where, row)
+    // Other services have just done their due work. In a cycle, that may have changed or removed the row.
+    if (this.instance.state() !== before) return
+    const overrun = refusal ?? this.instance.overrunIn(frame)
     const stopped = overrun && this.rows.callOf(row)
     const culprit = stopped ? `${stopped.service}.${stopped.procedure}` : where
+    const hasOnStop = row.table.turns?.onStop !== undefined
     try {
-      if (overrun !== undefined && (overrun.isUnhandled || row.table.turns?.onStop === undefined)) throw overrun
+      if (overrun !== undefined && (overrun.isUnhandled || !hasOnStop)) throw overrun
       const given = this.instance.stateIn(frame)
-      const [returned, changes = []] = this.handle(where, frame, (value, call) => row.handle(value, call, overrun))
-      const frozen = this.instance.validateAndFreeze(returned, frame)
-      if (row.isLeftIn(frozen, given, timestamp)) throw new Error(stillDueProblem)
-      if (!this.instance.commit(frozen, changes, frame)) this.rows.skip(row, timestamp.nowMs)
+      const outcome = this.handle(where, frame, (value, call) => row.handle(value, call, overrun))
+      const stored = Result.try(() => this.store(row, given, outcome, timestamp, frame))
+      if (Result.isFailure(stored) && overrun === undefined && hasOnStop && this.instance.mayPassOn(frame)) {
+        const { failure: cause } = stored
+        return this.runRow(row, timestamp, next, new Overrun(describeDefect(cause), false, { cause }))
+      }
+      if (!Result.getOrThrow(stored)) this.rows.skip(row, timestamp.nowMs)
       else if (overrun !== undefined) this.report(culprit, row, overrun)
     } catch (defect) {
       this.rows.skip(row, timestamp.nowMs)
       this.report(where, row, defect)
     }
+  }
+
+  /** Commits what the handler of a row has returned. Throws if that cannot be stored, and returns false if a lock is in the way. */
+  private store(
+    row: DueRow,
+    given: unknown,
+    [returned, changes = []]: DueOutcome<unknown, unknown>,
+    timestamp: Timestamp,
+    frame: Frame,
+  ): boolean {
+    const frozen = this.instance.validateAndFreeze(returned, frame)
+    if (row.isLeftIn(frozen, given, timestamp)) throw new Error(stillDueProblem)
+    return this.instance.commit(frozen, changes, frame)
   }
 
   private report(where: string, { key }: DueRow, defect: unknown): void {

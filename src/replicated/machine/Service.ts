@@ -201,8 +201,8 @@ export interface TurnOptions<State, Row, Change, Used extends string = never> {
   /** Gives a row the time limit of a procedure, and lets the rows of different procedures take turns. Default: none. */
   readonly callOf?: (row: Row) => DueCall | undefined
   /**
-   * Runs in place of the handler after that was stopped, and should note the fault in the row. It must remove the row, or
-   * change when it is due. Default: the row is skipped, as after a defect.
+   * Runs in place of the handler if that was stopped, or if its result could not be stored. It should note the fault in the row,
+   * and must remove the row or change when it is due. Default: the row is skipped, as after a defect.
    */
   readonly onStop?: (
     state: State,

@@ -106,6 +106,7 @@ export class ServiceInstance {
       stateIn: (frame) => this.stateIn(frame),
       validateAndFreeze: (returned, frame) => this.validateAndFreeze(returned, frame),
       overrunIn: ({ overrun }) => overrun,
+      mayPassOn: ({ context }) => !context.isReplayed && surroundings.obstacles.met === undefined,
       invoke: (where, frame, handle) => {
         this.use()
         return this.invoke(where, frame, (state, call) => handle(state, call))
