@@ -4,8 +4,8 @@
  *
  * @module
  */
-import { Predicate } from "effect"
 import { knobs } from "../../internal/knobs.ts"
+import { actorOf } from "../wire/actorOf.ts"
 import type { Lane, Movable, Procedure } from "./calls.ts"
 import { maxInFlight } from "./limits.ts"
 
@@ -14,11 +14,6 @@ const count = 2
 
 /** An actor gets no more once it has this part of a lane, by the number of its requests or by their length. */
 const maxShare = 1 / 16
-
-const actorOf = ({ payload, service }: Procedure): string | undefined =>
-  Predicate.hasProperty(payload, "key") && Predicate.hasProperty(payload, "payload")
-    ? JSON.stringify([service, payload.key])
-    : undefined
 
 /** What an actor has under way in spare lanes, and its further requests, which wait in their usual lanes. */
 interface Use {

@@ -7,6 +7,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http"
 import type { Duplex } from "node:stream"
 import { Cause, Effect, Exit, type Fiber } from "effect"
+import { violated } from "../../internal/invariant.ts"
 import { memoizeLast } from "../../internal/memoize.ts"
 import type { DirectRequest, DirectResponse, DirectRoute } from "../wire/http.ts"
 import {
@@ -105,6 +106,12 @@ export class Exchange implements Job {
     this.flow = flow
     this.guest = isGuest(incoming, dependencies) ? nameOf(client.address) : undefined
     this.with = dependencies
+  }
+
+  /** The last part of a path names a procedure or a key, and the rest names its actor or service. */
+  owner(): string {
+    const [path = ""] = this.incoming.url?.split("?") ?? violated("a request has no URL")
+    return path.slice(0, path.lastIndexOf("/"))
   }
 
   /** Refuses the request, or gives it to the scheduler. */

@@ -17,6 +17,7 @@ import { rateLimiter } from "../../network/websocket/rateLimiter.ts"
 import * as ThrottledWarnings from "../../network/websocket/throttledWarnings.ts"
 import { Replica } from "../replica/Replica.ts"
 import { SharedRoom } from "../replica/SharedRoom.ts"
+import { actorOf } from "../wire/actorOf.ts"
 import { fitted } from "../wire/answers.ts"
 import type { ReplicaService } from "../wire/Connection.ts"
 import { decodeRequests, encodeResponse, payloadLength } from "../wire/frames.ts"
@@ -235,7 +236,13 @@ class ClientSocket {
   private schedule(request: Call | Query): void {
     const { headers, id, procedure } = request
     const length = payloadLength(request) + (headers === undefined ? 0 : JsonLength.of(headers))
-    const job = { kind: procedure, isCall: request._tag === "Call", length, start: () => this.start(request) }
+    const job = {
+      kind: procedure,
+      isCall: request._tag === "Call",
+      length,
+      owner: () => actorOf(request) ?? request.service,
+      start: () => this.start(request),
+    }
     this.open.set(id, job)
     if (this.with.scheduler.submit(this.client.flow, job)) return
     this.open.delete(id)

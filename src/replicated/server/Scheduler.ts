@@ -3,7 +3,7 @@
  *
  * Every connection has a `Flow`, whether it speaks WebSocket or HTTP, and submits what it asks for as jobs. Small jobs
  * start at once. Large ones keep the node busy for milliseconds each, so only a few run at a time: addresses take turns,
- * and so do the connections of an address. While other connections are active, the node rests after a large job for as
+ * so do the connections of an address, and so do the actors that a connection asks. While other connections are active, the node rests after a large job for as
  * long as the job took, which leaves the others at least half of its time.
  *
  * The scheduler adds up *lengths*. Each is taken in the unit that needs no further pass over the text:
@@ -21,6 +21,7 @@
 import { violated } from "../../internal/invariant.ts"
 import type { Timers } from "../../internal/time/Timers.ts"
 import { maxKeptLength } from "./limits.ts"
+import { type Path, RoundRobin } from "./RoundRobin.ts"
 
 /** A request of a connection. */
 export interface Job {
@@ -30,6 +31,8 @@ export interface Job {
   readonly likelyLength?: number
   /** The length of the request. */
   readonly length: number
+  /** Names whom it asks, such as an actor. Large jobs with the same owner keep their order. */
+  readonly owner: () => string
   /** Starts the job. Call `Scheduler.finish` when it is finished. */
   readonly start: () => void
 }
@@ -53,8 +56,12 @@ export class Flow {
   readonly parked: Set<Job> = new Set()
   /** Whether small jobs are being started. */
   isStarting = false
-  /** The large jobs that wait, in the order of their submission. */
-  readonly large: Array<Job> = []
+  /** The large jobs that wait, by their owners. */
+  readonly large: RoundRobin<Job> = new RoundRobin()
+  /** Where it waits for its turn, while one of those may start. */
+  place: Path | undefined
+  /** Whether it has only one job at a time. A client then opens many connections, so those for one owner share a turn. */
+  readonly isSerial: boolean
   readonly largeRunning: Set<Job> = new Set()
   /** The length of the responses that the client has not read yet. */
   unread = 0
@@ -62,8 +69,9 @@ export class Flow {
   kept = 0
   isOpen = true
 
-  constructor(source: AddressUsage) {
+  constructor(source: AddressUsage, isSerial: boolean) {
     this.source = source
+    this.isSerial = isSerial
   }
 }
 
@@ -108,11 +116,11 @@ export class Scheduler {
   }
 
   /** Adds a connection from an address. */
-  connect(address: string): Flow {
+  connect(address: string, protocol: "WebSocket" | "HTTP" = "WebSocket"): Flow {
     const source = this.sources.get(address) ?? { address, connections: 0, kept: 0 }
     this.sources.set(address, source)
     source.connections++
-    return new Flow(source)
+    return new Flow(source, protocol === "HTTP")
   }
 
   /** Starts a job, now or when it has its turn. Returns false, and drops the job, if there is no memory for it. */
@@ -126,7 +134,7 @@ export class Scheduler {
       flow.small.push(job)
       this.startSmall(flow)
     } else {
-      flow.large.push(job)
+      flow.large.add([job.owner()], job)
       this.large.update(flow)
     }
     return true
@@ -159,7 +167,7 @@ export class Scheduler {
     if (!flow.isOpen) return
     this.keep(flow, length - flow.unread)
     flow.unread = length
-    if (flow.large.length > 0) this.large.update(flow)
+    if (!flow.large.isEmpty) this.large.update(flow)
   }
 
   /** Removes a connection. Its waiting jobs never start. */
@@ -243,13 +251,13 @@ interface Busy {
   readonly startedMs: number
 }
 
-/** The large jobs of a node. Addresses take turns, and so do the connections of each address. */
+/** The large jobs of a node. */
 class LargeJobs {
   private readonly nowMs: () => number
   private readonly after: Timers["after"]
   private readonly lengthOf: (job: Job) => number
   /** The connections with a job that may start. */
-  private readonly ready = new RoundRobin<AddressUsage, Flow>()
+  private readonly ready = new RoundRobin<Flow>()
   /** The jobs that keep the node busy, the oldest first, and their total length. */
   private readonly busy = new Map<Job, Busy>()
   private busyLength = 0
@@ -266,8 +274,8 @@ class LargeJobs {
 
   /** Starts all jobs that may start after a change of a connection. */
   update(flow: Flow): void {
-    if (flow.isOpen && flow.large.length > 0 && flow.unread < maxUnreadLength) this.ready.add(flow.source, flow)
-    else this.ready.remove(flow.source, flow)
+    if (flow.isOpen && flow.unread < maxUnreadLength) this.enter(flow)
+    else this.leave(flow)
     this.start()
   }
 
@@ -279,6 +287,19 @@ class LargeJobs {
       this.restsUntilMs = Math.max(this.restsUntilMs, nowMs + Math.min(nowMs - startedMs, maxBusyMs))
     }
     this.start()
+  }
+
+  /** Lets a connection wait for its turn, if it has a job. */
+  private enter(flow: Flow): void {
+    const job = flow.large.next
+    if (job === undefined || flow.place !== undefined) return
+    flow.place = [flow.source, flow.isSerial ? job.owner() : flow]
+    this.ready.add(flow.place, flow)
+  }
+
+  private leave(flow: Flow): void {
+    if (flow.place !== undefined) this.ready.remove(flow.place, flow)
+    flow.place = undefined
   }
 
   private start(): void {
@@ -299,14 +320,14 @@ class LargeJobs {
   /** Starts the next job of a connection. If it must wait, returns for how long at most. */
   private startNext(flow: Flow, beganMs: number): number | undefined {
     const nowMs = this.nowMs()
-    const job = flow.large[0] ?? violated("a connection has its turn, but no large job")
+    const job = flow.large.next ?? violated("a connection has its turn, but no large job")
     const length = this.lengthOf(job)
     const waitMs = Math.max(this.freeAtMs(length, nowMs), this.restsUntilMs) - nowMs
     if (waitMs > 0) return waitMs
     if (nowMs - beganMs > maxAtOnceMs) return 0
-    flow.large.shift()
-    this.ready.remove(flow.source, flow)
-    if (flow.large.length > 0) this.ready.add(flow.source, flow)
+    flow.large.remove([job.owner()], job)
+    this.leave(flow)
+    this.enter(flow)
     flow.largeRunning.add(job)
     this.busy.set(job, { length, startedMs: nowMs })
     this.busyLength += length
@@ -331,31 +352,5 @@ class LargeJobs {
     this.busy.delete(job)
     this.busyLength -= busy.length
     return busy.startedMs
-  }
-}
-
-/** Members of groups. Groups take turns, and so do the members of each group. */
-class RoundRobin<Group, Member> {
-  private readonly groups = new Map<Group, Set<Member>>()
-
-  /** Adds a member behind the others of its group, unless it is already there. */
-  add(group: Group, member: Member): void {
-    const members = this.groups.get(group)
-    if (members === undefined) this.groups.set(group, new Set([member]))
-    else members.add(member)
-  }
-
-  /** Removes a member. The other members of its group wait until each other group has had a turn. */
-  remove(group: Group, member: Member): void {
-    const members = this.groups.get(group)
-    if (members?.delete(member) !== true) return
-    this.groups.delete(group)
-    if (members.size > 0) this.groups.set(group, members)
-  }
-
-  /** The member that has the next turn, if there is one. */
-  get next(): Member | undefined {
-    for (const members of this.groups.values()) for (const member of members) return member
-    return undefined
   }
 }

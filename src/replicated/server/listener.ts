@@ -287,7 +287,7 @@ class Connections {
     const { deadlines, scheduler } = this.with
     const client = this.clients.get(Port.nameOf(socket))
     if (client === undefined) return undefined
-    const flow = scheduler.connect(Port.addressOf(socket))
+    const flow = scheduler.connect(Port.addressOf(socket), "HTTP")
     const connection = new HttpConnection(socket, () => {
       client.isIdle = true
       deadlines.set(client, idleTimeoutMs, () => socket.destroy())

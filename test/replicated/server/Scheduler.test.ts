@@ -17,8 +17,13 @@ class Node {
   })
 
   /** Submits a job. The part of its name before the space is its kind. */
-  submit(flow: Flow, name: string, length = 100): Job {
-    const job: Job = { kind: name.split(" ")[0] ?? "", length, start: () => this.started.push(name) }
+  submit(flow: Flow, name: string, length = 100, owner = ""): Job {
+    const job: Job = {
+      kind: name.split(" ")[0] ?? "",
+      length,
+      owner: () => owner,
+      start: () => this.started.push(name),
+    }
     if (!this.scheduler.submit(flow, job)) this.started.push(`${name} refused`)
     return job
   }
@@ -65,6 +70,7 @@ it("the first job of an unknown kind overtakes large ones if it is likely to be 
   for (let n = 1; n <= 3; n++) node.submit(flow, `range ${n}`)
   const pings = [1, 2, 3].map((n): Job => ({
     kind: "ping",
+    owner: () => "",
     length: 0,
     likelyLength: 0,
     start: () => node.started.push(`ping ${n}`),
@@ -72,7 +78,7 @@ it("the first job of an unknown kind overtakes large ones if it is likely to be 
   for (const ping of pings) node.scheduler.submit(flow, ping)
   expect(node.news).toEqual(["range 1", "ping 1"])
   if (pings[0] !== undefined) node.scheduler.finish(flow, pings[0], 10)
-  node.scheduler.submit(flow, { kind: "ping", length: 0, start: () => node.started.push("ping 4") })
+  node.scheduler.submit(flow, { kind: "ping", length: 0, owner: () => "", start: () => node.started.push("ping 4") })
   expect(node.news).toEqual(["ping 4"])
 })
 
@@ -198,7 +204,7 @@ it("no connection and no address can take all the memory", () => {
   node.teach({ put: 100 })
   const refusedAfter = (flow: Flow) => {
     let count = 0
-    while (node.scheduler.submit(flow, { kind: "put", length: MiB, start: () => {} })) count++
+    while (node.scheduler.submit(flow, { kind: "put", length: MiB, owner: () => "", start: () => {} })) count++
     return count
   }
   const greedy = node.scheduler.connect("a")
@@ -217,6 +223,7 @@ it("jobs that finish as soon as they start do not use up the stack", () => {
   let done = 0
   const submit = (kind: string) => {
     const job: Job = {
+      owner: () => kind,
       kind,
       length: 100,
       start: () => {
@@ -232,3 +239,17 @@ it("jobs that finish as soon as they start do not use up the stack", () => {
   node.scheduler.setUnread(flow, 0)
   expect(done).toBe(20_000)
 })
+
+it.each(["WebSocket", "HTTP"] as const)(
+  "by %s, the long answers of one actor hold up another only once",
+  (protocol) => {
+    const node = new Node()
+    node.teach({ get: MiB })
+    const shared = node.scheduler.connect("backend")
+    const connect = () => protocol === "HTTP" ? node.scheduler.connect("backend", protocol) : shared
+    for (let n = 1; n <= 100; n++) node.submit(connect(), `get big ${n}`, 100, "big")
+    node.submit(connect(), "get small", 100, "small")
+    node.pass(170)
+    expect(node.news).toEqual(["get big 1", "get big 2", "get small", "get big 3"])
+  },
+)
