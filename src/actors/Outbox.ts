@@ -162,7 +162,8 @@ export const Outbox = Table.schema(Entry, {
     jobRounds: ({ actor, procedure, progress }) => progress && turnOf(procedure, actor, progress),
     jobLosses: ({ procedure, progress }) => progress && lossOf(procedure, progress),
     jobIds: ({ id, progress }) => progress && id,
-    jobNames: ({ actor, name, procedure }) => name === undefined ? null : [actor, procedure, name] as const,
+    jobNames: ({ actor, kind, name, procedure }) =>
+      name === undefined || kind !== "job" ? null : [actor, procedure, name] as const,
     origin: chargeTo("origin"),
     sender: chargeTo("sender"),
     receiver: chargeTo("receiver"),

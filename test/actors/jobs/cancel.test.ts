@@ -5,7 +5,7 @@ import { TestActor } from "@synod/synod/testing"
 import { maxJobsPerName } from "../../../src/actors/limits.ts"
 import { keyOf } from "../../../src/actors/Outbox.ts"
 import * as Queues from "../../../src/services/stores/queue/all.ts"
-import { admin, entries, hall, inCluster, room, run, textsOf } from "../fixture.ts"
+import { admin, entries, hall, inbox, inCluster, room, run, textsOf } from "../fixture.ts"
 import { probe, reporting, startProcess, untaken } from "./fixture.ts"
 
 /** Attempts at "slow…" never end by themselves, and take two seconds to stop. */
@@ -91,3 +91,10 @@ inCluster("an actor has no more jobs with one name than one run can cancel", fun
   })
   yield* crowd.enqueue(["b"])
 }, { services: reporting(untaken(crowd.job)) })
+
+const dying = probe(() => Effect.die("a bug"))
+inCluster("a job that was set aside leaves its name to later ones", function* () {
+  yield* Effect.andThen(dying.enqueue(["a"]), Effect.sleep("1 second"))
+  yield* dying.enqueue(Array(1000).fill("a"), { orderBy: 1 })
+  expect(yield* Effect.flip(dying.enqueue(Array(1000).fill("a")))).toMatchObject({ code: "NoRoom" })
+}, { services: [room([dying.job]), inbox()] })
