@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Context, Effect } from "effect"
+import { Context, Effect, type Schema } from "effect"
 import type * as Rpc from "effect/rpc/Rpc"
 import type { ActorKey } from "../model/ActorKey.ts"
 import type { Room } from "./Room.ts"
@@ -25,10 +25,10 @@ export interface Message {
   readonly payload: unknown
 }
 
-/** A job as a handler enqueues it. `payload` and `orderBy` are JSON. */
+/** A job as a handler enqueues it. `orderBy` is a text of JSON. */
 export interface Enqueued {
   readonly job: string
-  readonly payload: string
+  readonly payload: Schema.Json
   readonly orderBy: string | undefined
   readonly name: string | undefined
 }

@@ -125,7 +125,7 @@ export const make = <const Name extends string, Payload, E, Success = void, Erro
           (turn) =>
             turn.enqueue({
               job: name,
-              payload: JSON.stringify(payloads().encode(made)),
+              payload: payloads().encode(made),
               orderBy: JSON.stringify(options.orderBy),
               name: options.name,
             }),

@@ -21,6 +21,7 @@ import { NewRows } from "./deletion/NewRows.ts"
 import { beginPurge } from "./deletion/purge.ts"
 import { cancelNamed } from "./jobs/lifecycle.ts"
 import * as limits from "./limits.ts"
+import { problemOfNesting } from "./nesting.ts"
 import { nowOf } from "./Now.ts"
 import * as Outbox from "./Outbox.ts"
 import { isReplayed, lackOfRoom } from "./replayed.ts"
@@ -38,9 +39,9 @@ const codecOf = memoize((rpc: Rpc.Any) =>
 )
 
 /** The JSON of a message. Dies if it does not match its Schema, so the sender learns of that, and not the receiver. */
-const encode = ({ key, payload, rpc, to }: Message): Effect.Effect<string> =>
+const encode = ({ key, payload, rpc, to }: Message): Effect.Effect<Schema.Json> =>
   Effect.matchEffect(propsOf(rpc).payloadSchema.makeEffect({ key, payload }), {
-    onSuccess: (made) => Effect.succeed(JSON.stringify(codecOf(rpc).encode(made))),
+    onSuccess: (made) => Effect.succeed(codecOf(rpc).encode(made)),
     onFailure: (issue) => {
       const fault = SchemaIssue.makeFormatterDefault()(issue)
       return Effect.die(new Error(`a message ${to.name}.${rpc._tag} does not match its Schema: ${fault}`))
@@ -228,8 +229,9 @@ export class Turn implements Running {
     })
   }
 
-  enqueue({ job, name, orderBy, payload }: Enqueued): Effect.Effect<void> {
+  enqueue({ job, name, orderBy, payload: json }: Enqueued): Effect.Effect<void> {
     this.checkUse(job)
+    const payload = this.textOf("the payload of a job", json)
     const { address: { name: service, text: actor }, room: { hops } } = this
     return Effect.flatMap(Effect.zip(freshId, this.storedCaller(false)), ([id, caller]) => {
       const lane = orderBy === undefined ? `${job}#${id}` : Outbox.laneTo(job, orderBy)
@@ -280,10 +282,16 @@ export class Turn implements Running {
       actor: this.address.text,
       service: to.name,
       procedure: rpc._tag,
-      payload,
+      payload: this.textOf("a message", payload),
       hops: this.room.hops,
       ...caller,
     }))
+  }
+
+  private textOf(what: string, payload: Schema.Json): string {
+    const problem = isReplayed(this.info) ? undefined : problemOfNesting(what, payload)
+    if (problem !== undefined) throw new Error(problem)
+    return JSON.stringify(payload)
   }
 
   private storedCaller(hasMiddleware: boolean): Effect.Effect<Pick<Outbox.Draft, "provided">> {

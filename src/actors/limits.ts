@@ -16,6 +16,9 @@ export const stormHops = 16
 /** The most that one run may send, in UTF-16 units. */
 export const maxRunWeight = 2 ** 26
 
+/** How deep the JSON of a message, or of a job's payload or result, may nest. Decoding a deeper one may overflow the stack. */
+export const maxNesting = 2000
+
 /** A message that waits longer than this is for a later day, and must leave room for today's. */
 export const laterMs = 86_400_000
 

@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs"
 import { expect, it } from "vitest"
 import * as jobs from "../../src/actors/jobs/limits.ts"
-import { maxErrorLength, maxJobsPerName, maxLaneLength, maxRunWeight } from "../../src/actors/limits.ts"
+import { maxErrorLength, maxJobsPerName, maxLaneLength, maxNesting, maxRunWeight } from "../../src/actors/limits.ts"
 import { maxLogBytes, minLogBytes } from "../../src/cli/backup/Archive.ts"
 import * as files from "../../src/cli/files/limits.ts"
 import { knobs } from "../../src/internal/knobs.ts"
@@ -121,6 +121,7 @@ const inCode = {
   "undelayed messages between two actors, or jobs with one `orderBy`": [maxLaneLength],
   "the common room of a type of actor": [knobs.outboxWeight],
   "all that one run of a handler sends": [maxRunWeight],
+  "levels of JSON in a message, or in a job's payload or result": [maxNesting],
   "lease of a process": [groups.minLeaseMs, groups.maxLeaseMs],
   "name of a group or member": [groups.maxNameLength],
 }

@@ -24,6 +24,7 @@ import type { ReplicatedClient } from "../../replicated/client/ReplicatedClient.
 import { shortenDefect } from "../../replicated/machine/longDefects.ts"
 import { toMs } from "../../services/stores/rows.ts"
 import { HostCommand } from "../../services/workers.ts"
+import { problemOfNesting } from "../nesting.ts"
 import { faultIn } from "../unreadable.ts"
 import { failure, failureOfSize, shortened } from "./failures.ts"
 import { Intake } from "./Intake.ts"
@@ -261,8 +262,10 @@ export class Runner {
           Formatter.format(Result.merge(result))
         }`,
     )
-    const ending = { result: JSON.stringify(json), error }
     const part = Result.isSuccess(result) ? "result" : "error"
+    const tooDeep = problemOfNesting(`its ${part}`, json)
+    if (tooDeep !== undefined) return ended(failure(tooDeep, "TooLarge"))
+    const ending = { result: JSON.stringify(json), error }
     return ended(failureOfSize(part, [held, ending], maxReportBytes, envelopeBytes) ?? ending)
   }
 
