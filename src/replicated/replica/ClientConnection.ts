@@ -100,6 +100,8 @@ export class ClientConnection implements Connection {
   private nonce: string | undefined
   /** Each of these ends a wait for another leader, or for a later view. */
   private readonly waits = new Set<() => void>()
+  /** The reads that are put off. It is set while the connection is congested. */
+  private putOff: Array<() => void> | undefined
   private stopAwaitingId: (() => void) | undefined
   private readonly with: ClientParts
   private readonly respond: Respond
@@ -158,10 +160,18 @@ export class ClientConnection implements Connection {
 
   close(): void {
     this.isClosed = true
+    this.setCongested(false)
     this.client.subscriptions.close()
     this.middleware.close()
     for (const end of this.waits) end()
     this.stopAwaitingId?.()
+  }
+
+  setCongested(isCongested: boolean): void {
+    const { putOff } = this
+    if (isCongested) return void (this.putOff ??= [])
+    this.putOff = undefined
+    putOff?.forEach((resume) => resume())
   }
 
   // Requests to services.
@@ -266,7 +276,9 @@ export class ClientConnection implements Connection {
     invariant(request.guest === undefined || provided !== undefined, "a guest's query has passed no middleware")
     const { consistency, id } = request
     const { blocked, liveQueries, machine, queries, readClock, reads } = this.with
-    const query = { request, accepted, provided, connection: this.number, isClosed: () => this.isClosed }
+    // Other connections may share the run of a live query.
+    const putsOff = isLive(request) ? undefined : this.putsOff
+    const query = { request, accepted, provided, connection: this.number, isClosed: () => this.isClosed, putsOff }
     const ageMs = () => consistency === "stale" ? reads.ageMs : 0
     const answer = (reading: Reading) =>
       respond(this.refusalOf(request, reading) ?? messages.Answered({ id, exit: reading.exit, ageMs: ageMs() }))
@@ -290,6 +302,8 @@ export class ClientConnection implements Connection {
       onRefused: (why) => respond(messages.Unavailable({ id, why })),
     }))
   }
+
+  private readonly putsOff = (resume: () => void): boolean => this.putOff?.push(resume) !== undefined
 
   /** The response to a query that has run, if this node must not give its answer. */
   private refusalOf(

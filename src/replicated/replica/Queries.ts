@@ -6,6 +6,7 @@
 import { type Context, Exit, Option } from "effect"
 import { knobs } from "../../internal/knobs.ts"
 import { finishPromises, withPromises } from "../../internal/time/microtasks.ts"
+import * as JsonLength from "../../model/JsonLength.ts"
 import type { Obstacle } from "../machine/Obstacle.ts"
 import { type Reads, ReadSet } from "../machine/ReadSet.ts"
 import { ofRead, type Overrun, type Runnable } from "../machine/Runnable.ts"
@@ -18,6 +19,7 @@ import type * as messages from "../wire/messages.ts"
 import type { Core } from "./core.ts"
 import type { Accepted } from "./payloads.ts"
 import { Backlog, type Item } from "./turns/Backlog.ts"
+import { lightMs, slowMs } from "./turns/Costs.ts"
 import type { LateStops } from "./turns/LateStops.ts"
 import type { LongReads } from "./turns/LongReads.ts"
 import { culpritOf, defectAfter, FatalOverrun, lateMs } from "./turns/Overruns.ts"
@@ -32,6 +34,8 @@ export interface Query {
   /** Tells the connections of a node apart. */
   readonly connection?: number
   readonly isClosed?: () => boolean
+  /** Returns true if its client has too much to read. Then it calls `resume` once that is over. */
+  readonly putsOff?: ((resume: () => void) => boolean) | undefined
 }
 
 /** What a run of a query has shown. */
@@ -87,6 +91,15 @@ const maxWaitMs = 10_000
 /** It is a pause, because a client that moved to another node would have all its live queries run again. */
 const overdue: Obstacle = { why: "the read waits behind other long reads", isLasting: false, isPause: true }
 
+/** A node makes and sends about so much JSON per millisecond. */
+const lengthPerMs = 65_536
+
+/** The least that a run counts for. A handler that returns a stored text is quick, however long that is. */
+const sendingMsOf = ({ exit }: Reading): number => {
+  const ms = JsonLength.of(exit) / lengthPerMs
+  return ms < lightMs ? 0 : Math.min(ms, slowMs)
+}
+
 export const runnableOf = ({ accepted, connection, request }: Query): Runnable =>
   ofRead(accepted.located.procedure, request, connection)
 
@@ -118,8 +131,7 @@ export class Queries {
     const job = { query, awaited, then, runnable: runnableOf(query), onSetAside, sinceMs: turns.nowMs() }
     const reading = timers.soon === undefined && this.waiting.size === 0 ? this.now(job) : undefined
     if (reading !== undefined) return then(reading)
-    this.waiting.push(job)
-    this.wake()
+    this.enqueue(job)
   }
 
   /** Whether a query needs a turn of its own. One in quarantine does not, since it dies at once. */
@@ -166,6 +178,11 @@ export class Queries {
     for (const { then } of this.waiting.clear()) then(refused({ why, isLasting: false }))
   }
 
+  private enqueue(job: Queued): void {
+    this.waiting.push(job)
+    this.wake()
+  }
+
   /** Whether a long read is no longer worth its time. */
   private isAbandoned({ query, runnable, sinceMs }: Queued): boolean {
     const { longReads, turns } = this.with
@@ -190,7 +207,8 @@ export class Queries {
       timers.after(0, this.flush)
       return slow.then(refused(overdue))
     }
-    const jobs = slow === undefined ? waiting.takeSlice((_, at) => at < knobs.maxBatchRequests) : [slow]
+    const taken = slow === undefined ? waiting.takeSlice((_, at) => at < knobs.maxBatchRequests) : [slow]
+    const jobs = taken.filter((job) => job.query.putsOff?.(() => this.enqueue(job)) !== true)
     const readings = jobs.length === 0 ? [] : turns.slice("reads", () => this.some(jobs, sliceMs))
     waiting.unshift(jobs.slice(readings.length))
     this.isAwake = waiting.isReady
@@ -208,7 +226,7 @@ export class Queries {
       : Option.getOrUndefined(withPromises(within, limitMs, read))
     const ms = turns.nowMs() - beginMs
     if (reading === undefined) return { reading: this.afterStop(job, limitMs, ms), ms }
-    this.ran(job, ms, true)
+    this.ran(job, Math.max(ms, sendingMsOf(reading)), true)
     longReads.ended(job.runnable, ms)
     return { reading, ms }
   }
@@ -253,12 +271,14 @@ export class Queries {
     const requests = jobs.map(({ query }) => query.request)
     let lapMs = turns.nowMs()
     const untilMs = lapMs + limitMs
+    let allSendingMs = 0
     for (const job of jobs) {
       tables?.prefetcher.before(requests, done.length)
       const reading = this.readNoted(job)
       const nowMs = turns.nowMs()
-      done.push({ job, reading, ms: nowMs - lapMs, isInTime: nowMs < untilMs })
-      if (nowMs >= untilMs) return
+      const sendingMs = sendingMsOf(reading)
+      done.push({ job, reading, ms: Math.max(nowMs - lapMs, sendingMs), isInTime: nowMs < untilMs })
+      if (nowMs >= untilMs || (allSendingMs += sendingMs) >= limitMs) return
       lapMs = nowMs
     }
   }

@@ -158,7 +158,10 @@ class ClientSocket {
     this.client = client
     this.address = client.flow.source.address
     this.with = dependencies
-    this.sender = new Sender(client, dependencies, (problem) => this.close("Backlog", problem))
+    this.sender = new Sender(client, dependencies, {
+      onBacklog: (problem) => this.close("Backlog", problem),
+      onUnread: (isCongested) => this.replica.setCongested?.(isCongested),
+    })
     this.replica = dependencies.replica.connect(this.onResponse, this.onParked, this.address)
   }
 

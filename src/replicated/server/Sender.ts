@@ -26,6 +26,16 @@ interface Dependencies {
   readonly unread: SharedRoom
 }
 
+interface Events {
+  /** The client reads too slowly. This must close the connection. */
+  readonly onBacklog: (problem: string) => void
+  /** Says whether the client has so much to read that further answers had better wait. */
+  readonly onUnread: (isCongested: boolean) => void
+}
+
+/** A connection is congested at this part of its limit. */
+const congestedShare = 1 / 4
+
 /** The client may read a frame of so many UTF-16 units slowly. The scheduler paces the requests with such answers. */
 const longFrameLength = 16_384
 
@@ -50,14 +60,13 @@ export class Sender {
   private readonly outbox: Outbox
   private readonly client: SocketClient
   private readonly with: Dependencies
-  private readonly onBacklog: (problem: string) => void
+  private readonly events: Events
 
-  /** `onBacklog` must close the connection. */
-  constructor(client: SocketClient, dependencies: Dependencies, onBacklog: Sender["onBacklog"]) {
+  constructor(client: SocketClient, dependencies: Dependencies, events: Events) {
     this.address = client.flow.source.address
     this.client = client
     this.with = dependencies
-    this.onBacklog = onBacklog
+    this.events = events
     this.outbox = new Outbox((frame) => this.sendShared(frame))
   }
 
@@ -95,7 +104,7 @@ export class Sender {
     connection.send(frame, isCounted ? this.noteUnread : undefined)
     if (isCounted) this.noteUnread()
     if (connection.unsentBytes - this.longBytes > unsentBytes) {
-      this.onBacklog(`more than ${unsentBytes} bytes wait to be read: ${cure}`)
+      this.events.onBacklog(`more than ${unsentBytes} bytes wait to be read: ${cure}`)
     }
   }
 
@@ -104,7 +113,7 @@ export class Sender {
     const bytes = Buffer.byteLength(frame)
     const maxBytes = maxLongShare * unsentBytes
     if (this.longBytes > 0 && this.longBytes + bytes > maxBytes) {
-      return this.onBacklog(`more than ${maxBytes} bytes of long responses wait to be read: ${cure}`)
+      return this.events.onBacklog(`more than ${maxBytes} bytes of long responses wait to be read: ${cure}`)
     }
     this.count(frame)
     this.longBytes += bytes
@@ -123,13 +132,14 @@ export class Sender {
   }
 
   private readonly noteUnread = (): void => {
-    const { client: { connection: { unsentBytes }, flow, guest }, with: { scheduler, unread } } = this
+    const { client: { connection: { unsentBytes }, flow, guest }, with: { scheduler, settings, unread } } = this
     this.releaseUnread?.()
     this.releaseUnread = unsentBytes > 0 && flow.isOpen ? unread.take(this, unsentBytes, this.onEvicted) : undefined
     scheduler.setUnread(flow, Math.min(unsentBytes, maxCountedBytes))
     guest?.keeps(flow.kept)
+    this.events.onUnread(unsentBytes > congestedShare * settings.unsentBytes)
   }
 
   private readonly onEvicted = (): void =>
-    this.onBacklog(`too much waits for all readers, and most for this one: ${cure}`)
+    this.events.onBacklog(`too much waits for all readers, and most for this one: ${cure}`)
 }

@@ -13,6 +13,8 @@ export interface Connection {
   readonly request: (request: Request) => void
   /** Ends the client's watches. Requests that are under way continue. */
   readonly close: () => void
+  /** Says whether many responses wait for the client to read them. Meanwhile the replica may put off its reads. */
+  readonly setCongested?: (isCongested: boolean) => void
 }
 
 /** A replica, as its clients see it. */

@@ -80,3 +80,11 @@ it("the limit counts bytes", () => {
   const value = "€".repeat(Math.ceil(maxAnswerBytes / 3))
   expect(encodeWithinLimit(Answered({ id: 1, exit: { _tag: "Success", value }, ageMs: 0 }))).toBeUndefined()
 })
+
+it("a burst of long answers that nothing has announced waits for its reader", () =>
+  overSocket(Effect.gen(function* () {
+    const { Read } = yield* Texts.client
+    yield* Read({ count: 0 })
+    const counts = yield* Effect.replicateEffect(Effect.map(Read({ count: 1 }), lengthOf), 50, { concurrency: 50 })
+    expect(counts).toEqual(Array(50).fill(1))
+  })))
