@@ -22,7 +22,7 @@ export interface Timers {
   /** Stops a function that runs for too long. Virtual timers have it only on a node with time limits. */
   readonly within?: <A>(limitMs: number, run: () => A) => Option.Option<A>
   /** The part of the free heap that the function has filled which `within` has just stopped. Virtual timers lack it. */
-  readonly heapGrowth?: (name: string) => number
+  readonly heapGrowth?: (name?: string) => number
   /** The processor time of that function. Virtual timers lack it, since no simulated pause falls within a function. */
   readonly processorMs?: () => number
   /** Calls back once the running code has ended. Virtual timers have it only on a node with time limits. */

@@ -48,7 +48,7 @@ export const markUsage = (nowMs: number): void => {
 }
 
 /** The part of the free heap that the function has filled which was just stopped. All its tries must have the same name. */
-export const heapGrowth = (name: string): number => {
+export const heapGrowth = (name = ""): number => {
   const nowMs = performance.now()
   const isAgain = name === stopped.name && nowMs < stopped.untilMs
   const garbageBytes = isAgain ? Math.min(stopped.addedBytes, Math.max(0, beforeBytes - stopped.baseBytes)) : 0
