@@ -112,7 +112,10 @@ export class Scheduler {
 
   constructor(nowMs: () => number, after: Timers["after"]) {
     this.nowMs = nowMs
-    this.large = new LargeJobs(nowMs, after, (job) => this.expectedLength(job))
+    this.large = new LargeJobs(nowMs, after, {
+      lengthOf: (job) => this.expectedLength(job),
+      onWaiting: (job) => this.expectLess(job),
+    })
   }
 
   /** Adds a connection from an address. */
@@ -225,9 +228,18 @@ export class Scheduler {
 
   private learn(kind: string, length: number): void {
     const known = this.responseLengths.get(kind) ?? length
+    this.expect(kind, Math.max(length, (7 * known + length) / 8))
+  }
+
+  private expectLess(job: Job): void {
+    const length = this.expectedLength(job) - job.length
+    if (length >= largeLength) this.expect(job.kind, length / 2)
+  }
+
+  private expect(kind: string, length: number): void {
     if (this.probing.size > 0) this.probing.delete(kind)
     if (this.responseLengths.size >= maxKinds) this.responseLengths.clear()
-    this.responseLengths.set(kind, Math.max(length, (7 * known + length) / 8))
+    this.responseLengths.set(kind, length)
   }
 }
 
@@ -251,11 +263,18 @@ interface Busy {
   readonly startedMs: number
 }
 
+interface Estimates {
+  /** The likely length of a request and its response together. */
+  readonly lengthOf: (job: Job) => number
+  /** Hears of a job that waits for something else. Others of its kind may too, so more of them should start together. */
+  readonly onWaiting: (job: Job) => void
+}
+
 /** The large jobs of a node. */
 class LargeJobs {
   private readonly nowMs: () => number
   private readonly after: Timers["after"]
-  private readonly lengthOf: (job: Job) => number
+  private readonly estimates: Estimates
   /** The connections with a job that may start. */
   private readonly ready = new RoundRobin<Flow>()
   /** The jobs that keep the node busy, the oldest first, and their total length. */
@@ -265,11 +284,10 @@ class LargeJobs {
   private isStarting = false
   private cancelWake: () => void = () => {}
 
-  /** `lengthOf` estimates the length of a request and its response together. */
-  constructor(nowMs: () => number, after: Timers["after"], lengthOf: (job: Job) => number) {
+  constructor(nowMs: () => number, after: Timers["after"], estimates: Estimates) {
     this.nowMs = nowMs
     this.after = after
-    this.lengthOf = lengthOf
+    this.estimates = estimates
   }
 
   /** Starts all jobs that may start after a change of a connection. */
@@ -321,7 +339,7 @@ class LargeJobs {
   private startNext(flow: Flow, beganMs: number): number | undefined {
     const nowMs = this.nowMs()
     const job = flow.large.next ?? violated("a connection has its turn, but no large job")
-    const length = this.lengthOf(job)
+    const length = this.estimates.lengthOf(job)
     const waitMs = Math.max(this.freeAtMs(length, nowMs), this.restsUntilMs) - nowMs
     if (waitMs > 0) return waitMs
     if (nowMs - beganMs > maxAtOnceMs) return 0
@@ -341,6 +359,7 @@ class LargeJobs {
       if (this.busyLength + length <= maxBusyLength) break
       if (startedMs + maxBusyMs > nowMs) return startedMs + maxBusyMs
       this.makeRoom(job)
+      this.estimates.onWaiting(job)
     }
     return nowMs
   }

@@ -250,6 +250,15 @@ it.each(["WebSocket", "HTTP"] as const)(
     for (let n = 1; n <= 100; n++) node.submit(connect(), `get big ${n}`, 100, "big")
     node.submit(connect(), "get small", 100, "small")
     node.pass(170)
-    expect(node.news).toEqual(["get big 1", "get big 2", "get small", "get big 3"])
+    expect(node.news.slice(0, 3)).toEqual(["get big 1", "get big 2", "get small"])
   },
 )
+
+it.each([{}, { call: MiB }])("a crowd that waits for something else soon lets others pass, after %j", (lengths) => {
+  const node = new Node()
+  node.teach(lengths)
+  for (let n = 1; n <= 300; n++) node.submit(node.scheduler.connect("a", "HTTP"), `call ${n}`, 100, `${n}`)
+  node.submit(node.scheduler.connect("a", "HTTP"), "call healthy", 100, "healthy")
+  node.pass(600)
+  expect(node.news).toContain("call healthy")
+})
