@@ -9,7 +9,7 @@
 import { Number, Option, Schema } from "effect"
 import { violated } from "../internal/invariant.ts"
 import * as Table from "../model/Table.ts"
-import { open } from "../model/table/opening.ts"
+import { open, typed } from "../model/table/opening.ts"
 import { nameOfActor, shortened } from "../replicated/machine/Runnable.ts"
 import { lossOf, placeOf, Progress, turnOf } from "./jobs/Progress.ts"
 import * as limits from "./limits.ts"
@@ -201,8 +201,14 @@ export const recheckMsOf = ({ number }: Entry, nowMs: number): number =>
   nowMs + Number.clamp(nowMs - Math.floor(number / 1000), limits.recheckMs)
 
 /** Whether an index is complete. A read of any other makes its handler wait. */
-export const isBuilt = (outbox: Outbox, index: "jobNames" | "jobStates" | Account): boolean =>
-  open(outbox).isBuilt(index)
+export const isBuilt = (outbox: Outbox, index: "jobNames" | Account): boolean => open(outbox).isBuilt(index)
+
+/**
+ * The outbox for a search among the jobs that have begun. Older versions leave none, so jobs need not wait while those indexes
+ * are built after an upgrade. A job that such a version has touched since is missing until it is next due.
+ */
+export const ofBegunJobs = (outbox: Outbox): Outbox =>
+  open(outbox).isBuilt("jobRounds") ? outbox : typed(open(outbox).asIndexedSoFar())
 
 /** Finds the last entry of a lane, but locks only the gap after it. So a running job can renew its lease during a transaction. */
 export const lastBeforeGap = (outbox: Outbox, draft: Draft): Entry | undefined => {

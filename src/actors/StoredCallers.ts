@@ -38,7 +38,8 @@ const fieldsOf = memoize(({ fields }: Struct) =>
 /** The stored form of each incomplete value, so that its handler can pass it on. */
 const originals = new WeakMap<object, Schema.Json>()
 
-const cure = "make a new field optional, or give it a default with Schema.withDecodingDefaultKey"
+const cure =
+  "keep the type of each field, and make a new field optional, or give it a default with Schema.withDecodingDefaultKey"
 
 const unreadable = (path: string) => (): never => {
   throw new Error(`it has read ${path}, which the caller that was stored with it lacks or has in another form; ${cure}`)

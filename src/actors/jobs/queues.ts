@@ -29,13 +29,15 @@ import { placeOf, type Progress, stateOf } from "./Progress.ts"
 
 const index = "jobStates"
 
+const jobsIn = ({ system }: State): Outbox.Outbox => Outbox.ofBegunJobs(system.outbox)
+
 const progressOf = ({ progress }: Outbox.Entry): Progress => progress ?? violated("a listed job has not begun")
 
 /** The queues that have jobs, after a given one. */
-const queuesOf = ({ system }: State, after?: string): Iterable<string> =>
+const queuesOf = (state: State, after?: string): Iterable<string> =>
   Iterable.unfold(after, (last) =>
     Option.map(
-      Table.first(system.outbox, { index, gt: last === undefined ? undefined : [last] }),
+      Table.first(jobsIn(state), { index, gt: last === undefined ? undefined : [last] }),
       ({ procedure }) => [queueOf(procedure), queueOf(procedure)],
     ))
 
@@ -47,7 +49,8 @@ const counter: Counter<State, JobState, Tally> = {
   clock: "dateMs",
   statuses: JobState.literals,
   namesOf: queuesOf,
-  tallyOf: ({ system: { outbox } }, queue, state, dateMs, latestMs) => {
+  tallyOf: (all, queue, state, dateMs, latestMs) => {
+    const outbox = jobsIn(all)
     const range = rangeOf(queue, state, latestMs)
     const oldest = Option.getOrUndefined(Table.first(outbox, range))
     return {
@@ -64,7 +67,7 @@ export const gaugesOf = (actor: string): Gauges<State> =>
   Record.map(Admin.gaugesOf(counter), ({ description, read }): Gauge<State> => ({
     description,
     read: (state, now) => {
-      const series = Outbox.isBuilt(state.system.outbox, index) ? read(state, now) : []
+      const series = read(state, now)
       return typeof series === "number"
         ? series
         : Iterable.map(series, ([labels, value]) => [{ ...labels, actor }, value])
@@ -94,14 +97,14 @@ interface Selection {
 function* select(type: Type, all: State, { after, latestMs, queue, state }: Selection, { partition }: Call) {
   for (const name of queue === undefined ? queuesOf(all) : [queue]) {
     const range = state === undefined ? { index, prefix: [name] } as const : rangeOf(name, state, latestMs)
-    for (const entry of Table.range(all.system.outbox, { ...range, after })) {
+    for (const entry of Table.range(jobsIn(all), { ...range, after })) {
       if (type.isOwned(entry, partition)) yield entry
     }
   }
 }
 
-function* find(type: Type, { system }: State, { id, queue }: Named, { partition }: Call) {
-  const entry = Option.getOrUndefined(Table.getBy(system.outbox, "jobIds", id))
+function* find(type: Type, state: State, { id, queue }: Named, { partition }: Call) {
+  const entry = Option.getOrUndefined(Table.getBy(jobsIn(state), "jobIds", id))
   const isFound = entry !== undefined && queueOf(entry.procedure) === queue && type.isOwned(entry, partition)
   return isFound ? entry : yield* new JobNotFound({ queue, id })
 }

@@ -10,13 +10,15 @@ import { Option } from "effect"
 import { violated } from "../../internal/invariant.ts"
 import * as Table from "../../model/Table.ts"
 import { queueOf } from "../../services/stores/queue/ofActors.ts"
-import type { Entry, Outbox } from "../Outbox.ts"
+import { type Entry, ofBegunJobs, type Outbox } from "../Outbox.ts"
 import { type Begun, isBegun } from "./lifecycle.ts"
 import { maxJobsPerCall } from "./limits.ts"
 import type { Demand } from "./procedures.ts"
 import { leaseOf, type Line, positionOf } from "./Progress.ts"
 
 const index = "jobRounds"
+
+const searched = (outbox: Outbox): Outbox => Table.unlocked(ofBegunJobs(outbox))
 
 const begunIn = (found: Option.Option<Entry>): Begun | undefined => {
   const entry = Option.getOrUndefined(found)
@@ -26,7 +28,7 @@ const begunIn = (found: Option.Option<Entry>): Begun | undefined => {
 /** The first job in a line, of an actor after a given one. */
 export const firstIn = (outbox: Outbox, job: string, line: Line, after?: string): Begun | undefined =>
   begunIn(
-    Table.first(Table.unlocked(outbox), {
+    Table.first(searched(outbox), {
       index,
       prefix: [job, line],
       gt: after === undefined ? undefined : [job, line, positionOf(after)],
@@ -55,7 +57,7 @@ export const nextIn = (
 ): Begun | undefined => {
   let best: { readonly next: Begun; readonly running: number } | undefined
   for (const next of round(outbox, job, line, after).take(maxJobsPerCall).filter(isFree)) {
-    const running = Table.count(Table.unlocked(outbox), { index, prefix: [job, "running", positionOf(next.actor)] })
+    const running = Table.count(searched(outbox), { index, prefix: [job, "running", positionOf(next.actor)] })
     if (running === 0) return next
     if (best === undefined || running < best.running) best = { next, running }
   }
@@ -68,7 +70,7 @@ export const lineOfSuspects = (outbox: Outbox, job: string): Line =>
 
 /** It needs no time, so a live query of it runs again only when a job changes. */
 export const demandOf = (observed: Outbox, job: string, partition: number): Demand => {
-  const outbox = Table.unlocked(observed)
+  const outbox = searched(observed)
   const latest = Table.first(outbox, { index: "jobStates", prefix: [queueOf(job), "running"], reverse: true })
   const lease = leaseOf(begunIn(latest)?.progress)
   const lost = begunIn(Table.first(outbox, { index: "jobLosses", prefix: [job], reverse: true }))

@@ -52,8 +52,8 @@ export interface Source {
   readonly read: (key: Key, row: Row) => unknown
   /** Whether handlers may change its values in place. Then `read` needs the row that the contents have at that moment. */
   readonly lends: boolean
-  /** Throws, because somebody needs an index that is not complete. */
-  readonly lacks: (index: string) => never
+  /** Somebody needs an index that is not complete. It throws, unless the rows that the index has so far will do. */
+  readonly lacks: (index: string) => void
   /** The indexes that lacked the key of some row when the table was loaded. Handlers add no such rows. */
   readonly withUnplaced: ReadonlyArray<string>
   /** Throws, because somebody needs an index that lacks the key of this row. */
@@ -171,6 +171,12 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
   observedBy(observer: Observer | undefined): TableValue {
     if (observer === this.#observer) return this
     return new TableValue(this.#definition, this.#rows, this.#source, observer)
+  }
+
+  /** This table for a reader who does not wait for an index that is being built. Every row that was written since is in it. */
+  asIndexedSoFar(): TableValue {
+    const source = this.#source && { ...this.#source, lacks: () => {} }
+    return new TableValue(this.#definition, this.#rows, source, this.#observer)
   }
 
   /** Tells the observer that a result depends on all rows of a range. Returns this table. */

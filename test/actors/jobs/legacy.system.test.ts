@@ -1,13 +1,16 @@
 /** Jobs that an older version has copied into a queue. The tests play that version's worker. */
 import { expect } from "@effect/vitest"
 import { Effect, Schedule } from "effect"
+import { onTestFinished, vi } from "vitest"
 import { TestCluster } from "@synod/synod/testing"
 import { contractOf } from "../../../src/actors/contract.ts"
 import { sourceOf } from "../../../src/actors/jobs/procedures.ts"
 import { keyOf } from "../../../src/actors/Outbox.ts"
+import { Upkeep } from "../../../src/replicated/machine/deploy/Upkeep.ts"
+import * as All from "../../../src/services/stores/queue/all.ts"
 import { Queues } from "../../../src/services/stores/queue/service.ts"
 import { mencius } from "../../../src/variants/mod.ts"
-import { admin, entries, inCluster, Room, run, textsOf } from "../fixture.ts"
+import { admin, entries, Inbox, inCluster, Room, run, textsOf } from "../fixture.ts"
 import { probe, reporting, startProcess } from "./fixture.ts"
 
 const queue = "job/Probe"
@@ -72,3 +75,21 @@ inCluster("a job that is cancelled while an older worker runs it holds its lane 
   yield* Effect.andThen(fail(ticket, 0), Effect.sleep("1 second"))
   expect([yield* textsOf("ann"), yield* elements]).toEqual([["other: done", "held: Cancelled", "next: done"], []])
 }, { services: [{ ...room, singletons: {} }, inbox] })
+
+const early = probe(() => Effect.never)
+inCluster("jobs run, and are listed, while the indexes of an older outbox are still being built", function* () {
+  const later = Inbox.send("ann", { after: "1 day" }).Put({ text: "later" })
+  yield* run(() => Effect.replicateEffect(later, 300, { discard: true }))
+  const indexes = new Set(["jobStates", "jobRounds", "jobLosses", "jobIds", "jobNames"])
+  const stalled = vi.spyOn(Upkeep.prototype, "next").mockImplementation(function (this: Upkeep) {
+    if (stalled.mock.calls.length > 1) return undefined
+    return void this.invalidateIndexes({ service: "Room", table: "state.system.outbox", indexes })
+  })
+  onTestFinished(() => stalled.mockRestore())
+  const cluster = yield* TestCluster
+  yield* Effect.andThen(Effect.flatMap(cluster.leader, cluster.crash), Effect.sleep("3 seconds"))
+  yield* Effect.andThen(early.enqueue(["a"]), Effect.sleep("2 seconds"))
+  expect(stalled).toHaveBeenCalled()
+  expect(early.events).toEqual(["begin a 1"])
+  expect((yield* All.list({})).jobs).toMatchObject([{ state: "running" }])
+}, { services: reporting(early.job) })
