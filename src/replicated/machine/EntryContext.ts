@@ -144,11 +144,11 @@ export class EntryContext {
   private readonly random = new SeededRandom()
   private readonly telemetry: TelemetrySink | undefined
 
-  /** Without a sink, the logs, spans and metrics of handlers are dropped. */
-  constructor(telemetry?: TelemetrySink) {
+  /** Without a sink, the logs, spans and metrics of handlers are dropped. So are those of a run that is known not to count. */
+  constructor(telemetry?: TelemetrySink, isVoid: () => boolean = () => false) {
     this.telemetry = telemetry
     const emit: Emit = (effect) => {
-      if (this.isOwnBatch || this.isReading) telemetry?.run(effect)
+      if ((this.isOwnBatch || this.isReading) && !isVoid()) telemetry?.run(effect)
     }
     const common = sealed(standIns(emit, () => this.nextSpanId())).pipe(
       Context.add(Clock.Clock, this.makeClock()),

@@ -64,7 +64,7 @@ export abstract class MachineState implements Timestamp {
       isLocked: (service, table, key) => this.transactions.locks.hasRow(service, table, key),
     }
     this.surroundings = surroundings
-    this.context = new EntryContext(surroundings.telemetry)
+    this.context = new EntryContext(surroundings.telemetry, () => surroundings.obstacles.met !== undefined)
     this.services = new Map(
       Array.from(states).sort(([a], [b]) => a.name < b.name ? -1 : 1)
         .map(([service, state]) => [service.name, new ServiceInstance(service, state, surroundings, machine)]),
