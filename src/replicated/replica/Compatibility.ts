@@ -17,10 +17,12 @@ import { lackOf } from "../wire/wording.ts"
 import { type Core, inSlices } from "./core.ts"
 import type { Peer } from "./PeerMonitor.ts"
 import type { Reads } from "./Reads.ts"
+import { slowMs } from "./turns/Costs.ts"
+import { restMs } from "./turns/Turns.ts"
 import type { CommonServices } from "./versions.ts"
 import type { Leader } from "./writeSets/Leader.ts"
 
-interface Dependencies extends Pick<Core, "log" | "machine" | "budget" | "nowMs" | "fork"> {
+interface Dependencies extends Pick<Core, "log" | "machine" | "budget" | "nowMs" | "fork" | "turns" | "after"> {
   readonly leader: Leader
   readonly reads: Reads
   readonly commonServices: CommonServices
@@ -227,7 +229,7 @@ export class Compatibility {
   private inspect(service: ServiceInstance): Effect.Effect<void> {
     const { leader, nowMs } = this.with
     const [{ name }, version, beganMs] = [service.service, this.versionOf(service), nowMs()]
-    const pause = this.with.machine.tables === undefined ? rest : this.pauseOfStore()
+    const pause = this.withinShare(this.with.machine.tables === undefined ? rest : this.pauseOfStore())
     const meter = new Meter(roomForTrial, this.with.machine.surroundings.beginSlice(trialMs))
     this.wanted.delete(service)
     return Effect.map(Effect.orDie(inSlices(inspect(storedStateOf(service), false, meter), pause)), (report) => {
@@ -243,6 +245,24 @@ export class Compatibility {
         if (rebuilt.size > 0 && this.with.isLeader()) leader.rebuild({ service: name, table, indexes: rebuilt })
       }
       this.check()
+    })
+  }
+
+  /** A slow row counts as upkeep, which pauses until waiting calls are through. A short rest would fit only one step of each. */
+  private withinShare(pause: Effect.Effect<void>): Effect.Effect<void> {
+    const { after, turns } = this.with
+    const awaitShare = Effect.callback<void>((resume) => {
+      // The leader's own upkeep goes first, since calls may be waiting for a migration to begin.
+      const ask = (): void => void (turns.mayRun("upkeep", () => after(restMs, ask)) && resume(Effect.void))
+      ask()
+    })
+    let sliceBeganMs = turns.nowMs()
+    const noteBegin = Effect.sync(() => void (sliceBeganMs = turns.nowMs()))
+    return Effect.suspend(() => {
+      const ms = turns.nowMs() - sliceBeganMs
+      if (ms < slowMs) return Effect.andThen(pause, noteBegin)
+      turns.used("upkeep", ms)
+      return Effect.all([pause, awaitShare, noteBegin], { discard: true })
     })
   }
 

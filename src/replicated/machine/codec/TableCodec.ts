@@ -141,7 +141,8 @@ export class TableCodec implements Codec {
     const sampling = new Sampling(path === undefined ? undefined : context.beginSlice)
     sampling.isOver = path !== undefined && this.limitsIn(context).isSuspect
     const checked = without(stored, this.mismatchesIn(stored, last, context, sampling))
-    const isQuick = path === undefined || stored.size <= knobs.rowsIndexedAtOnce || context.buildsIndexes === true
+    const isQuick = path === undefined || context.buildsIndexes === true ||
+      (stored.size <= knobs.rowsIndexedAtOnce && !this.wasTooSlow(last))
     const withUnplaced = this.placement.withUnplaced(checked)
     const isRebuilt = isQuick && this.incompleteIn(checked).length + withUnplaced.length > 0
     const rows = isRebuilt ? this.rebuilt(checked, context, sampling) : checked
@@ -233,6 +234,12 @@ export class TableCodec implements Codec {
     const runStep = this.stepsFor(key, row, context)
     return migrations.slice(row.version)
       .reduce((data, name) => runStep(`the migration "${name}"`, () => context.migrate(name, data)), row.stored)
+  }
+
+  /** Whether the last load has given up building the indexes of a few rows. Each further try would stall the node again. */
+  private wasTooSlow(last: Pair | undefined): boolean {
+    const rows = isTable(last?.value) ? last.value.rows : undefined
+    return rows !== undefined && rows.size <= knobs.rowsIndexedAtOnce && this.incompleteIn(rows).length > 0
   }
 
   /** If that takes too long, it leaves the rows to the leader's slices. */
