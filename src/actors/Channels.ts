@@ -67,6 +67,14 @@ export const hasRoom = ({ letters }: Channels, { source, target }: Channel, entr
   return Table.count(Table.unlocked(letters), { prefix }) * Outbox.weightOf(entry) <= window
 }
 
+/** A channel keeps its order. So a burst waits in its own lane, and other messages follow only its first part. */
+export const isFullForBurst = ({ letters, outbox }: Channels, channel: Channel, entry: Outbox.Entry): boolean => {
+  const { burst } = limits
+  const count = Table.count(Table.unlocked(letters), { prefix: keyOf(channel) })
+  const isFull = count >= burst.letters || count * Outbox.weightOf(entry) >= burst.weight
+  return isFull && Outbox.lengthOfLane(Table.unlocked(outbox), entry) > burst.length
+}
+
 const sentSoFar = ({ sent }: Channels, channel: Channel): Receipt =>
   Option.getOrElse(Table.get(sent, keyOf(channel)), () => ({ ...channel, number: 0 }))
 

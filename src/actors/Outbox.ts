@@ -180,9 +180,12 @@ const laneOf = ({ actor, kind, lane }: Draft) => ({ prefix: [actor, kind, lane] 
 /** The least time that an entry waits. Actors that answer each other for ever then leave the cluster nearly idle. */
 export const throttleOf = ({ hops }: Pick<Entry, "hops">): number => hops < limits.maxQuickHops ? 0 : limits.throttleMs
 
+/** How many entries are in the lane of this one. */
+export const lengthOfLane = (outbox: Outbox, draft: Draft): number => Table.count(outbox, laneOf(draft))
+
 /** Whether the lane of an entry has reached its limit. Scheduled messages have none until they are due. */
 export const isLaneFull = (outbox: Outbox, draft: Draft): boolean =>
-  draft.kind !== "scheduled" && Table.count(outbox, laneOf(draft)) >= limits.maxLaneLength
+  draft.kind !== "scheduled" && lengthOfLane(outbox, draft) >= limits.maxLaneLength
 
 /** The last entry in the lane of this one. */
 export const lastOf = (outbox: Outbox, draft: Draft): Entry | undefined =>

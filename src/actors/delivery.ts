@@ -81,6 +81,11 @@ function* forward(type: Type, state: State, entry: Outbox.Entry, channel: Channe
   if (!Channels.hasRoom(system, channel, entry)) {
     return withSystem(state, { outbox: yield* Faults.awaitRoom(system.outbox, entry, crowded, now) })
   }
+  if (Channels.isFullForBurst(system, channel, entry)) {
+    return withSystem(state, {
+      outbox: yield* Faults.awaitRoom(system.outbox, entry, crowded, now, limits.maxBurstPauseMs),
+    })
+  }
   const refusal = Channels.refusalOf(type.contract.name, system, channel, entry)
   if (refusal !== undefined) return yield* backOff(state, entry, refusal, now)
   return withSystem(state, Channels.post(system, channel, entry, now.nowMs))

@@ -39,9 +39,10 @@ export function* awaitRoom(
   entry: Outbox.Entry,
   reason: string,
   now: Now,
+  maxWaitMs?: number,
 ): Program<Outbox.Outbox> {
   const pauseMs = entry.pauseMs === undefined ? limits.firstLookMs : 2 * entry.pauseMs
-  if (pauseMs >= limits.firstRetryMs) return yield* backOff(outbox, entry, reason, now)
+  if (pauseMs >= limits.firstRetryMs) return yield* backOff(outbox, entry, reason, now, maxWaitMs)
   return Table.set(outbox, postponed({ ...entry, pauseMs }, pauseMs, now))
 }
 

@@ -58,6 +58,12 @@ export const fullPageWeight = 2 ** 20
 /** A message looks for room in its channel after this pause, which doubles each time. From `firstRetryMs` on, it is listed. */
 export const firstLookMs = 10
 
+/** A lane with more than `length` messages adds none to a channel that holds so many letters, or so much weight. */
+export const burst = { length: 64, letters: 1024, weight: 2 ** 20 }
+
+/** Such lanes are few, so they look for room at least this often. */
+export const maxBurstPauseMs = 2000
+
 /** While the letters of a type take so many common rooms, each bucket gets one message at a time. */
 export const maxFillForWindows = 4
 

@@ -160,6 +160,25 @@ test("a sender to a partition that is down is refused in the end, and loses noth
   expect(yield* countOf("ann")).toBe(accepted)
 }, 2)
 
+test(
+  "a burst for a partition that was down does not hold up another message between the same buckets",
+  function* () {
+    const other = yield* Effect.provide(TestCluster, (yield* TestCluster).other("partition-1"))
+    const { bucketOf } = contractOf(Post, "Post")
+    const besideAnn = Array.from(Array(5000).keys(), String).find((key) => bucketOf(key) === bucketOf("ann"))!
+    yield* Effect.forEach(other.nodes, other.crash)
+    yield* Effect.andThen(pass("eve", to("ann", { count: 150, length: 30_000 })), Effect.sleep("5 seconds"))
+    yield* pass("eve", to(besideAnn))
+    yield* Effect.forEach(other.nodes, other.restart)
+    while ((yield* countOf(besideAnn)) === 0) yield* Effect.sleep(2)
+    expect(yield* countOf("ann")).toBeLessThan(75)
+    yield* Effect.sleep("5 seconds")
+    expect(yield* countOf("ann")).toBe(150)
+  },
+  2,
+  2 ** 27,
+)
+
 test("a run that sends too much is refused with that limit", function* () {
   const { message } = yield* Effect.flip(pass("ann", to("bob", { length: 2 ** 26 })))
   expect(message).toContain("one run may send at most 64 Mi characters")
