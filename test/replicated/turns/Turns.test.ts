@@ -89,3 +89,13 @@ it.for([true, false])("short slices go on without a rest only while the sockets 
   turns.used("calls", 1)
   expect(turns.mayRun("calls", () => {})).toBe(areRead)
 })
+
+it("the time of other handlers does not count as a delay of the log", () => {
+  let nowMs = 0
+  const turns = new Turns({ nowMs: () => nowMs, after: () => () => {} })
+  const sinceMs = turns.idleMs
+  nowMs = 100
+  turns.used("calls", 20)
+  turns.ran({ procedure: "Run", actor: "slow" }, 70)
+  expect(turns.idleMs - sinceMs).toBe(10)
+})

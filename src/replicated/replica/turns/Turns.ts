@@ -137,6 +137,8 @@ export class Turns {
   })
   /** The latest slow run, and how long all have taken together. */
   private slow = { endMs: -Infinity, ms: 0, totalMs: 0 }
+  /** How long all quick work has taken together. */
+  private quickMs = 0
   /** The longest run lately. One of half its length keeps it from being forgotten. */
   private longest = { ms: 0, untilMs: -Infinity }
   /** The time that the log needs for a small batch. It falls at once, and rises slowly. */
@@ -179,6 +181,7 @@ export class Turns {
   used(name: Class, ms: number): void {
     const account = this.accounts[name]
     account.charge(ms, this.nowMs())
+    this.quickMs += ms
     if (ms >= shares[name].sliceMs) this.rest(name)
     else if (ms > 0 && account.cancelWait === undefined && this.with.needsRest?.()) this.wait(account, 0)
   }
@@ -197,8 +200,13 @@ export class Turns {
     this.wait(this.accounts[name], restMs)
   }
 
+  /** A clock that stands still while handlers run. The node hears nothing from the log meanwhile, which is not the log's fault. */
+  get idleMs(): number {
+    return this.nowMs() - this.quickMs - this.slow.totalMs
+  }
+
   /**
-   * Notes how long the log has taken for a batch. Long rows cost every node far more than their handlers' time, and only this
+   * Notes how long the log has taken for a batch, by that clock. Long rows cost every node far more than their handlers' time, and only this
    * shows it. So while clients are active, due rows rest for as long as they have delayed the log.
    */
   installed(ms: number, isFullOfRows: boolean): void {

@@ -22,7 +22,7 @@ export interface Proposal {
   readonly hasUpkeep: boolean
   /** Whether its due rows have used up their slice. */
   readonly isFullOfRows: boolean
-  /** When it was proposed, by the scheduler's clock. */
+  /** When it was proposed, by `Turns.idleMs`. */
   readonly sinceMs: number
 }
 

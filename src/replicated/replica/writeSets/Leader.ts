@@ -19,10 +19,11 @@ import type { LeaderEvaluator } from "../../machine/LeaderEvaluator.ts"
 import type { LongRun, WriteSet } from "../../machine/WriteSet.ts"
 import type { Core } from "../core.ts"
 import { outcomeOf, type RequestQueue, type Unanswered, unavailable, unknown } from "../RequestQueue.ts"
+import { lightMs } from "../turns/Costs.ts"
 import type { LateStops } from "../turns/LateStops.ts"
 import type { LongReads } from "../turns/LongReads.ts"
 import { nameOfRun, reportOf } from "../turns/Overruns.ts"
-import { restMs, sliceMs } from "../turns/Turns.ts"
+import { batchSliceMs, restMs, sliceMs } from "../turns/Turns.ts"
 import { Agendas, type AwaitedUntil } from "./Agendas.ts"
 import { HeldAnswers, type Proposal } from "./HeldAnswers.ts"
 import { type Plan, Slice } from "./Slice.ts"
@@ -144,6 +145,7 @@ export class Leader {
     if (evaluation === undefined) return
     const requests = slice.draft.requests.slice(0, evaluation.answers.length)
     this.submit({ evaluation, requests, hasUpkeep, isFullOfRows: slice.isFullOfRows }, slice.hadSlowRun)
+    if (this.mayRunAhead && agendas.areBehind) this.wake()
   }
 
   /** A slow call or row that has the turn runs by itself. */
@@ -154,7 +156,14 @@ export class Leader {
     const chosen = service && agendas.of(service).takeSlow()
     if (service && chosen) return { _tag: "SlowRow", service, row: chosen.row, runnable: chosen.runnable }
     if (service !== undefined) queue.wake()
-    return { _tag: "Quick", hasRows: !this.held.isFullOfRows && turns.mayRun("due", this.wake) }
+    return { _tag: "Quick", hasRows: (!this.held.isFullOfRows || this.mayRunAhead) && turns.mayRun("due", this.wake) }
+  }
+
+  /** Usually one slice of a backlog is under way at a time. A second may follow many light rows, if no client would wait for it. */
+  private get mayRunAhead(): boolean {
+    const { held: { oldest, size }, with: { queue, turns } } = this
+    const isLight = oldest !== undefined && oldest.evaluation.writeSet.dueRows * lightMs > batchSliceMs
+    return size === 1 && isLight && queue.isEmpty && !turns.isAwaitingLog()
   }
 
   /** Does a slice of upkeep if one is due, and returns whether it has. If that needs a hold, it drops the evaluator. */
@@ -172,8 +181,8 @@ export class Leader {
   /** Takes the requests that may run. Returns `undefined` if there is nothing to propose. */
   private sliceFor({ agendas, evaluator }: Working, plan: Plan, hasUpkeep: boolean): Slice | undefined {
     const { held, holdsLog, with: { machine, queue, turns } } = this
-    // One slice of a backlog is under way at a time.
-    const hasRows = plan._tag !== "Quick" || (plan.hasRows && held.size === 0 && agendas.areBehind)
+    const isOpen = held.size === 0 || this.mayRunAhead
+    const hasRows = plan._tag !== "Quick" || (plan.hasRows && isOpen && agendas.areBehind)
     const hasOtherWork = hasRows || hasUpkeep || holdsLog || queue.wantsTick || evaluator.hasNews
     const takesCalls = plan._tag === "SlowCall" ||
       (plan._tag === "Quick" && !queue.isEmpty && turns.mayRun("calls", this.wake))
@@ -223,7 +232,7 @@ export class Leader {
     if (commands.length > 1) this.weighsAllUntilMs = turns.nowMs() + weighingMs
     const only = commands.length === 1 && !holdsLog ? commands[0] : undefined
     const isAlone = only === undefined || holdMs !== undefined
-    held.add({ id, evaluation, requests, isAlone, hasUpkeep, isFullOfRows, sinceMs: turns.nowMs() })
+    held.add({ id, evaluation, requests, isAlone, hasUpkeep, isFullOfRows, sinceMs: turns.idleMs })
     const onFailure = (cause: Cause.Cause<ProposeError>) => this.failed(id, cause, only === undefined)
     if (only !== undefined) return submit(only, onFailure)
     if (isSlow && commands.length > 1) turns.beginSending()
@@ -248,7 +257,7 @@ export class Leader {
     }
     this.resume()
     if (held.oldest?.hasUpkeep === true) turns.rest("upkeep")
-    if (held.oldest !== undefined) turns.installed(turns.nowMs() - held.oldest.sinceMs, held.oldest.isFullOfRows)
+    if (held.oldest !== undefined) turns.installed(turns.idleMs - held.oldest.sinceMs, held.oldest.isFullOfRows)
     held.release()
     if (held.size === 0) turns.endSending()
     this.takeHold(holdMs)
