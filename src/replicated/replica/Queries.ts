@@ -110,6 +110,8 @@ export class Queries {
   nextConnection = 0
   private readonly waiting: Backlog<Queued>
   private isAwake = false
+  /** Why the replica has stopped. A read that was put off may come back after that. */
+  private ending: Obstacle | undefined
   private readonly with: Dependencies
 
   constructor(dependencies: Dependencies) {
@@ -175,10 +177,12 @@ export class Queries {
 
   /** Sends the waiting queries elsewhere, because the replica stops. */
   stop(why: string): void {
-    for (const { then } of this.waiting.clear()) then(refused({ why, isLasting: false }))
+    const ending = this.ending = { why, isLasting: false }
+    for (const { then } of this.waiting.clear()) then(refused(ending))
   }
 
   private enqueue(job: Queued): void {
+    if (this.ending !== undefined) return job.then(refused(this.ending))
     this.waiting.push(job)
     this.wake()
   }
