@@ -16,6 +16,7 @@ const proposal = (id: string, seen: number, others = {}) => ({
   hasUpkeep: false,
   isFullOfRows: false,
   sinceMs: 0,
+  workedMs: 0,
   ...others,
 })
 

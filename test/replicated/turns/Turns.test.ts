@@ -3,12 +3,12 @@ import { Backlog } from "../../../src/replicated/replica/turns/Backlog.ts"
 import { Turns } from "../../../src/replicated/replica/turns/Turns.ts"
 
 /** The rest of due rows after a slice that took `ms` in a log that usually takes `usualMs`. */
-const restAfter = (usualMs: number, ms: number, hasClients: boolean) => {
+const restAfter = (usualMs: number, ms: number, hasClients: boolean, workedMs = 0) => {
   const waits: Array<number> = []
   const turns = new Turns({ nowMs: () => 1000, after: (ms) => (waits.push(ms), () => {}) })
   if (hasClients) turns.used("calls", 1)
   turns.installed(usualMs, false)
-  turns.installed(ms, true)
+  turns.installed(ms, true, workedMs)
   return waits
 }
 
@@ -16,6 +16,11 @@ it("due rows rest for as long as they have delayed the log, but not for a slow n
   expect(restAfter(5, 105, true)).toEqual([100])
   expect(restAfter(100, 105, true)).toEqual([])
   expect(restAfter(5, 105, false)).toEqual([])
+})
+
+it("the time of other runs does not count as their delay", () => {
+  expect(restAfter(5, 105, true, 60)).toEqual([40])
+  expect(restAfter(5, 105, true, 5000)).toEqual([])
 })
 
 it.for([[0.1, 0], [10, 65]] as const)(
@@ -88,14 +93,4 @@ it.for([true, false])("short slices go on without a rest only while the sockets 
   const turns = new Turns({ nowMs: () => 0, after: () => () => {}, needsRest: () => !areRead })
   turns.used("calls", 1)
   expect(turns.mayRun("calls", () => {})).toBe(areRead)
-})
-
-it("the time of other handlers does not count as a delay of the log", () => {
-  let nowMs = 0
-  const turns = new Turns({ nowMs: () => nowMs, after: () => () => {} })
-  const sinceMs = turns.idleMs
-  nowMs = 100
-  turns.used("calls", 20)
-  turns.ran({ procedure: "Run", actor: "slow" }, 70)
-  expect(turns.idleMs - sinceMs).toBe(10)
 })

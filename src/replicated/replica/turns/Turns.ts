@@ -200,20 +200,20 @@ export class Turns {
     this.wait(this.accounts[name], restMs)
   }
 
-  /** A clock that stands still while handlers run. The node hears nothing from the log meanwhile, which is not the log's fault. */
-  get idleMs(): number {
-    return this.nowMs() - this.quickMs - this.slow.totalMs
+  /** How long all runs have counted for together. */
+  get workedMs(): number {
+    return this.quickMs + this.slow.totalMs
   }
 
   /**
-   * Notes how long the log has taken for a batch, by that clock. Long rows cost every node far more than their handlers' time, and only this
-   * shows it. So while clients are active, due rows rest for as long as they have delayed the log.
+   * Notes how long the log has taken for a batch, and how much of that other runs have taken. Long rows cost every node far more
+   * than their handlers' time, and only this shows it. So while clients are active, due rows rest for as long as they have delayed the log.
    */
-  installed(ms: number, isFullOfRows: boolean): void {
+  installed(ms: number, isFullOfRows: boolean, workedMs = 0): void {
     const { calls, due, reads } = this.accounts
     this.usualLogMs = Math.min(ms, this.usualLogMs + (isFullOfRows ? 0 : 1))
     if (!isFullOfRows) return
-    const delayMs = ms - this.usualLogMs
+    const delayMs = ms - workedMs - this.usualLogMs
     const hasClients = this.nowMs() - ms - Math.max(calls.activeMs, reads.activeMs) < briefMs
     if (hasClients && delayMs >= slowMs) this.wait(due, Math.min(delayMs, briefMs))
     // A single node decides without a look at its sockets, and so within the rest after the slice.

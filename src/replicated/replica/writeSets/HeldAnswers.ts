@@ -22,8 +22,9 @@ export interface Proposal {
   readonly hasUpkeep: boolean
   /** Whether its due rows have used up their slice. */
   readonly isFullOfRows: boolean
-  /** When it was proposed, by `Turns.idleMs`. */
+  /** When it was proposed, by the scheduler's clock, and `Turns.workedMs` at that time. */
   readonly sinceMs: number
+  readonly workedMs: number
 }
 
 /** Invariant: each proposal was evaluated on top of the one before it, and the first on top of the installed state. */

@@ -8,6 +8,7 @@
  * @module
  */
 import { Cause, Effect, Option, Schedule, type Schema } from "effect"
+import { violated } from "../../../internal/invariant.ts"
 import { knobs } from "../../../internal/knobs.ts"
 import type { ProposeError } from "../../../protocols/ReplicatedLog.ts"
 import type { Entry } from "../../machine/Batch.ts"
@@ -221,7 +222,7 @@ export class Leader {
   }
 
   /** Decided is not enough: the chain may still skip the write set. So only failures matter here, and the answers wait for `installed`. */
-  private submit(proposal: Omit<Proposal, "id" | "isAlone" | "sinceMs">, isSlow = false): void {
+  private submit(proposal: Omit<Proposal, "id" | "isAlone" | "sinceMs" | "workedMs">, isSlow = false): void {
     const { held, holdsLog, with: { fork, machine, submit, turns } } = this
     const { evaluation, evaluation: { writeSet, writeSet: { holdMs } }, hasUpkeep, isFullOfRows, requests } = proposal
     // A handler may have caught the error of a row that could not be read.
@@ -232,7 +233,16 @@ export class Leader {
     if (commands.length > 1) this.weighsAllUntilMs = turns.nowMs() + weighingMs
     const only = commands.length === 1 && !holdsLog ? commands[0] : undefined
     const isAlone = only === undefined || holdMs !== undefined
-    held.add({ id, evaluation, requests, isAlone, hasUpkeep, isFullOfRows, sinceMs: turns.idleMs })
+    held.add({
+      id,
+      evaluation,
+      requests,
+      isAlone,
+      hasUpkeep,
+      isFullOfRows,
+      sinceMs: turns.nowMs(),
+      workedMs: turns.workedMs,
+    })
     const onFailure = (cause: Cause.Cause<ProposeError>) => this.failed(id, cause, only === undefined)
     if (only !== undefined) return submit(only, onFailure)
     if (isSlow && commands.length > 1) turns.beginSending()
@@ -256,8 +266,9 @@ export class Leader {
       return
     }
     this.resume()
-    if (held.oldest?.hasUpkeep === true) turns.rest("upkeep")
-    if (held.oldest !== undefined) turns.installed(turns.idleMs - held.oldest.sinceMs, held.oldest.isFullOfRows)
+    const { hasUpkeep, isFullOfRows, sinceMs, workedMs } = held.oldest ?? violated("its own write set is not under way")
+    if (hasUpkeep) turns.rest("upkeep")
+    turns.installed(turns.nowMs() - sinceMs, isFullOfRows, turns.workedMs - workedMs)
     held.release()
     if (held.size === 0) turns.endSending()
     this.takeHold(holdMs)
