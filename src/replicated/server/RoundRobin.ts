@@ -7,7 +7,7 @@
 /** The names of the groups that a member is in, the outermost first. */
 export type Path = ReadonlyArray<unknown>
 
-/** Groups take turns, and so does whatever is within each group. All paths must have the same length. */
+/** Groups take turns, and so do the subgroups or members of each. All paths must have the same length. */
 export class RoundRobin<Member> {
   /** Invariant: none of them is empty. */
   private readonly groups = new Map<unknown, RoundRobin<Member>>()

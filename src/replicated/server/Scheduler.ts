@@ -2,8 +2,8 @@
  * Shares out a node's work and memory, so that one client that asks for much slows the others little.
  *
  * Every connection has a `Flow`, whether it speaks WebSocket or HTTP, and submits what it asks for as jobs. Small jobs
- * start at once. Large ones keep the node busy for milliseconds each, so only a few run at a time: addresses take turns,
- * so do the connections of an address, and so do the actors that a connection asks. While other connections are active, the node rests after a large job for as
+ * start at once. Large ones keep the node busy for milliseconds each, so only a few run at a time. Addresses take turns.
+ * So do the connections of an address, and the actors that a connection calls. While other connections are active, the node rests after a large job for as
  * long as the job took, which leaves the others at least half of its time.
  *
  * The scheduler adds up *lengths*. Each is taken in the unit that needs no further pass over the text:
@@ -31,7 +31,7 @@ export interface Job {
   readonly likelyLength?: number
   /** The length of the request. */
   readonly length: number
-  /** Names whom it asks, such as an actor. Large jobs with the same owner keep their order. */
+  /** The actor or service that it is for. Large jobs with the same owner keep their order. */
   readonly owner: () => string
   /** Starts the job. Call `Scheduler.finish` when it is finished. */
   readonly start: () => void
