@@ -37,6 +37,9 @@ const quick = [
   { extends: true, test: { name: "alone", include: alone } },
 ] satisfies Array<TestProjectConfiguration>
 
+/** When a test counts as hung. Some system tests compute for two minutes, and a busy machine gives them a third of a core. */
+const hangMsOf = (mode: string): number => mode === "system" ? 600_000 : 180_000
+
 export default defineConfig(({ mode }) => ({
   test: {
     ...{ system: { include: [system], isolate: false }, kubernetes: { include: [kubernetes] } }[mode] ??
@@ -53,8 +56,7 @@ export default defineConfig(({ mode }) => ({
     // Its loader serves mocks alone, which no test has; with it, `require` of JSON fails under Deno (playwright-core does that).
     experimental: { viteModuleRunner: false, nodeLoader: false },
     reporters: ["default", "./test/reporter.ts"],
-    // It ends a test that hangs; one that is slow as others use the machine is none.
-    testTimeout: 180_000,
-    hookTimeout: 180_000,
+    testTimeout: hangMsOf(mode),
+    hookTimeout: hangMsOf(mode),
   },
 }))

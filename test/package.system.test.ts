@@ -5,12 +5,9 @@ import { tmpdir } from "node:os"
 import { dirname, join } from "node:path"
 import process from "node:process"
 import { parseEnv } from "node:util"
-import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest"
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest"
 import { addressesAt, execute, follow, freePorts, run, temporaryDirectory } from "./cli/program.ts"
 import { blocksOf } from "./manual/page.ts"
-
-// npm installs from a registry, and the compiler takes its time.
-vi.setConfig({ testTimeout: 600_000, hookTimeout: 600_000 })
 
 const project = mkdtempSync(join(tmpdir(), "synod-package-"))
 /** Node 24 is installed beside the package, and comes first. */

@@ -19,4 +19,4 @@ it("`deno task bench` shows Paxos beside Multi-Paxos on one screen, and saves th
     name: "commit-latency",
     report: { sections: [{ title: "Round trips and milliseconds" }] },
   }])
-}, 120_000)
+})

@@ -79,4 +79,4 @@ it("rows survive kill -9 and a damaged file, and come back from a backup and fro
     await expectAll()
     await node.stop()
   }
-}, 180_000)
+})

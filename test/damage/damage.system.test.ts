@@ -17,7 +17,7 @@ const share = {
   "followed archive": 1,
 }
 
-it("each damaged file gives the right data, or a refusal whose cure works (seed 1)", { timeout: 600_000 }, async () => {
+it("each damaged file gives the right data, or a refusal whose cure works (seed 1)", async () => {
   const plan = { seed: 1, draws: 1, only: "", most: 0, share, port: freePorts(), timeoutMs: 120_000 }
   const verdicts = await Array.fromAsync(verdictsOf(plan, temporaryDirectory()))
   expect(verdicts.filter(({ outcome }) => outcome === "FAULT")).toEqual([])

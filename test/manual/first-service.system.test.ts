@@ -47,7 +47,6 @@ it(
       out: expect.stringMatching(/4 passed \| 0 failed/),
     })
   },
-  360_000,
 )
 
 it("a client that imports only the root has types too, although nothing else brings those of ws", async () => {

@@ -39,7 +39,7 @@ it("a job that always blocks, or always exits, costs one node of three, and othe
     // A node counts as stopped only once its children have closed its output too.
     await Promise.all(nodes.map((node, n) => node.stop(n === first ? "SIGKILL" : "SIGTERM")))
   }))
-}, 180_000)
+})
 
 it("a child ends with its node, and a node whose program cannot run twice runs the job itself", async () => {
   await Promise.all([false, true].map(async (holdsPort) => {
@@ -55,7 +55,7 @@ it("a child ends with its node, and a node whose program cannot run twice runs t
     expect(node.lines.join().includes("A child has failed")).toBe(holdsPort)
     await node.stop("SIGKILL")
   }))
-}, 120_000)
+})
 
 it("while a member is down, jobs run in a child, which gives them back when its node stops", async () => {
   const { give, start } = cluster(3)

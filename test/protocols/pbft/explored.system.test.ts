@@ -27,7 +27,6 @@ const agreement = [expect.stringMatching(/^agreement/)]
 it.effect(
   "a command is decided after any one node has stopped",
   () => Effect.map(explore(pbft, "progress"), ({ verdict }) => expect(verdict).toBe("holds")),
-  120_000,
 )
 
 it.effect(
@@ -37,7 +36,6 @@ it.effect(
       expect(broken).toEqual([])
       pinned(4984).expect(states)
     }),
-  120_000,
 )
 
 it.effect.each([
@@ -46,5 +44,4 @@ it.effect.each([
 ])(
   "they break agreement with $name",
   (protocol) => Effect.map(explore(protocol, "takeover"), ({ broken }) => expect(broken).toEqual(agreement)),
-  120_000,
 )

@@ -23,4 +23,4 @@ it("a timer that crashes its node is listed after three crashes, and stays so af
   await refusing.printed(/harmless/)
   await refusing.stop()
   await start().printed(/had ended its node's process twice/)
-}, 120_000)
+})

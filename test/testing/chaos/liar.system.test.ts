@@ -3,7 +3,6 @@ import { fileURLToPath } from "node:url"
 import * as NodeFileSystem from "@effect/platform-node-shared/NodeFileSystem"
 import { expect, it } from "@effect/vitest"
 import { Effect, Path } from "effect"
-import { vi } from "vitest"
 import * as Keys from "../../../src/cli/keys.ts"
 import { NodeId } from "../../../src/model/NodeId.ts"
 import * as WebSocketClient from "../../../src/replicated/client/mod.ts"
@@ -19,9 +18,6 @@ import { needs } from "../../support/programs.ts"
 import { until } from "./echo.ts"
 
 needs("prlimit", "setpriv")
-
-// On an overloaded computer, processes are slow to start.
-vi.setConfig({ testTimeout: 300_000 })
 
 const [a, b] = [NodeId.make("a"), NodeId.make("b")]
 

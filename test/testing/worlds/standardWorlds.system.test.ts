@@ -37,7 +37,6 @@ it.effect.each([Raft.raft, sequencer, chain, Paxos.paxos, fastPaxos, casPaxos, a
         expect({ name, verdict }).toEqual({ name, verdict: "holds" })
       }
     }),
-  120_000,
 )
 
 it.effect("a protocol has only the worlds that its claims and the size call for", () =>
