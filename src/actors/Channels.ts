@@ -27,7 +27,7 @@ import * as limits from "./limits.ts"
 import type { Now } from "./Now.ts"
 import * as Outbox from "./Outbox.ts"
 
-const keyOf = ({ source, target }: Channel) => [target, source] as const
+export const keyOf = ({ source, target }: Channel) => [target, source] as const
 
 export const tables = {
   letters: Table.schema(Letter, {
@@ -50,7 +50,7 @@ export type Channels = { readonly [Name in keyof typeof tables]: typeof tables[N
 }
 
 /** See `shelfOf` for the others. */
-const isOutgoing = ({ source, target }: Letter): boolean => source !== target
+export const isOutgoing = ({ source, target }: Letter): boolean => source !== target
 
 const decodeEntry = Schema.decodeSync(Schema.fromJsonString(Outbox.Entry))
 
@@ -65,14 +65,6 @@ export const hasRoom = ({ letters }: Channels, { source, target }: Channel, entr
   const prefix = share < 1.5 ? [target, source] as const : [target] as const
   const window = share < limits.maxFillForWindows ? knobs.outboxWeight / buckets : 0
   return Table.count(Table.unlocked(letters), { prefix }) * Outbox.weightOf(entry) <= window
-}
-
-/** A channel keeps its order. So a burst waits in its own lane, and other messages follow only its first part. */
-export const isFullForBurst = ({ letters, outbox }: Channels, channel: Channel, entry: Outbox.Entry): boolean => {
-  const { burst } = limits
-  const count = Table.count(Table.unlocked(letters), { prefix: keyOf(channel) })
-  const isFull = count >= burst.letters || count * Outbox.weightOf(entry) >= burst.weight
-  return isFull && Outbox.lengthOfLane(Table.unlocked(outbox), entry) > burst.length
 }
 
 const sentSoFar = ({ sent }: Channels, channel: Channel): Receipt =>
@@ -112,24 +104,11 @@ export const post = (
   }
 }
 
-const channelsOf = ({ from, to }: Range, after: Channel | null) => ({
+/** The channels that lead to a range of buckets, after the given one. */
+export const channelsOf = ({ from, to }: Range, after: Channel | null) => ({
   gte: after === null ? [from] as const : [after.target, after.source + 1] as const,
   lt: [to] as const,
 })
-
-/** The first letters for a range of buckets, as many as fit into a call. */
-export const waiting = (
-  { letters }: Channels,
-  range: Range,
-  after: Channel | null,
-  limit: number,
-): ReadonlyArray<Letter> => {
-  let length = 0
-  return Array.from(Iterable.takeWhile(
-    Iterable.take(Iterable.filter(Table.range(letters, channelsOf(range, after)), isOutgoing), limit),
-    ({ text }) => (length += text.length) <= 2 * knobs.maxLetterLength,
-  ))
-}
 
 const receivedOn = ({ received }: Channels, { source, target }: Channel) =>
   Option.getOrElse(Table.get(received, [target, source]), () => ({ source, target, number: 0, partial: "" }))

@@ -13,6 +13,7 @@ import type * as Wire from "../replicated/wire/calls.ts"
 import { type Call, dispatch, type Program, reenter } from "../replicated/ReplicatedService.ts"
 import type { Channel } from "../services/partitions/letters.ts"
 import * as Channels from "./Channels.ts"
+import * as ChannelTurns from "./channelTurns.ts"
 import { Current } from "./Current.ts"
 import { isOldTimer } from "./deletion/Deletions.ts"
 import * as Faults from "./faults.ts"
@@ -81,10 +82,9 @@ function* forward(type: Type, state: State, entry: Outbox.Entry, channel: Channe
   if (!Channels.hasRoom(system, channel, entry)) {
     return withSystem(state, { outbox: yield* Faults.awaitRoom(system.outbox, entry, crowded, now) })
   }
-  if (Channels.isFullForBurst(system, channel, entry)) {
-    return withSystem(state, {
-      outbox: yield* Faults.awaitRoom(system.outbox, entry, crowded, now, limits.maxBurstPauseMs),
-    })
+  const pauseMs = ChannelTurns.pauseMsOf(system, channel, entry)
+  if (pauseMs !== undefined) {
+    return withSystem(state, { outbox: yield* Faults.awaitRoom(system.outbox, entry, crowded, now, pauseMs) })
   }
   const refusal = Channels.refusalOf(type.contract.name, system, channel, entry)
   if (refusal !== undefined) return yield* backOff(state, entry, refusal, now)

@@ -58,11 +58,15 @@ export const fullPageWeight = 2 ** 20
 /** A message looks for room in its channel after this pause, which doubles each time. From `firstRetryMs` on, it is listed. */
 export const firstLookMs = 10
 
-/** A lane with more than `length` messages adds none to a channel that holds so many letters, or so much weight. */
-export const burst = { length: 64, letters: 1024, weight: 2 ** 20 }
+/**
+ * A channel is full with so many `letters`, or so much `weight`. Then it takes none from a lane with more than `length` messages.
+ * If it is longer than that itself, it takes none from its latest `senders` either.
+ */
+export const burst = { length: 64, letters: 1024, weight: 2 ** 20, senders: 16 }
 
-/** Such lanes are few, so they look for room at least this often. */
-export const maxBurstPauseMs = 2000
+/** The longest pause of those messages. It grows with their number, so that a fan-out does not keep the leader busy. */
+export const burstPauseMs = { minimum: 2000, maximum: maxRetryMs }
+export const pausePerLaneMs = 2
 
 /** While the letters of a type take so many common rooms, each bucket gets one message at a time. */
 export const maxFillForWindows = 4

@@ -13,6 +13,7 @@ import * as OfActors from "../services/stores/queue/ofActors.ts"
 import { letIn } from "../services/stores/rows.ts"
 import * as Admin from "./admin.ts"
 import * as Channels from "./Channels.ts"
+import * as ChannelTurns from "./channelTurns.ts"
 import type { Contract } from "./contract.ts"
 import { retry } from "./delivery.ts"
 import * as Holds from "./holds.ts"
@@ -96,7 +97,7 @@ export const handlersOf = (type: Type, receivers: Receivers): Handlers<Procedure
       return [withSystem(state, { outbox: Lifecycle.discard(state.system.outbox, entry, yield* nowOf(call)) }), true]
     },
     *"~letters.Waiting"(state, { after, limit, range }) {
-      return [state, Channels.waiting(state.system, range, after, limit)]
+      return [state, ChannelTurns.waiting(state.system, range, after, limit)]
     },
     *"~letters.Accept"(state, { letters }, call) {
       if (call.partition?.mode !== "serving") return [state, []]

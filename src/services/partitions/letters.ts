@@ -50,7 +50,7 @@ export const Correction = Schema.Struct({ ...Counter.fields, was: Schema.Natural
 export type Correction = typeof Correction.Type
 
 export const Procedures = RpcGroup.make(
-  // The first letters for a range of buckets, from the channels after the given one.
+  // The next letters for a range of buckets, from the channels after the given one.
   Rpc.make("~letters.Waiting", {
     payload: { range: Range, after: Schema.NullOr(Channel), limit: Schema.Natural },
     success: Schema.Array(Letter),
