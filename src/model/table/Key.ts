@@ -20,9 +20,12 @@ const isPart = (value: unknown): value is Part =>
 /** Whether a key has several parts. */
 export const isTuple = (key: Key | undefined): key is Extract<Key, object> => Array.isArray(key)
 
+const isKey = (value: unknown): value is Key =>
+  isPart(value) || (Array.isArray(value) && value.length > 0 && value.every(isPart))
+
 /** Returns a key. Throws if it is invalid: a single NaN would break the order of a whole table. */
 export const checked = (key: Key, what: string): Key => {
-  if (isPart(key) || (Array.isArray(key) && key.length > 0 && key.every(isPart))) return key
+  if (isKey(key)) return key
   throw new TypeError(
     `${what} is ${Formatter.format(key)}; use a string, a finite number, a boolean, or a tuple of those`,
   )
@@ -138,7 +141,9 @@ const sides: Record<Condition, (key: Key, bound: Key) => number> = {
   lte: (key, bound) => compareLeading(key, bound) <= 0 ? 0 : 1,
 }
 
-const isCursor = Schema.is(Cursor)
+/** The Schema would take longer than the search that follows. */
+const isCursor = (value: unknown): value is Cursor =>
+  Array.isArray(value) && value.length === 2 && isKey(value[0]) && isKey(value[1])
 
 let refusesCursorsOfIndexes = false
 

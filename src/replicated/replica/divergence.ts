@@ -8,9 +8,10 @@
  * @module
  */
 import { Schema } from "effect"
+import { once } from "../../internal/memoize.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import type { StateMachine } from "../machine/StateMachine.ts"
-import type { Checkpoint, Digests, Divergence } from "../wire/Status.ts"
+import { Checkpoint, type Digests, type Divergence } from "../wire/Status.ts"
 
 /** One digest of a checkpoint. */
 interface Fact {
@@ -23,15 +24,17 @@ interface Fact {
   readonly digest: number
 }
 
-/** The facts of a run of a replica, oldest first. Two facts can be compared if their keys are equal. */
-interface Report {
+/** Oldest first. Two facts can be compared if their keys are equal. */
+type Facts = ReadonlyMap<string, Fact>
+
+/** What a run of a replica has computed. */
+interface Report extends Digests {
   readonly node: NodeId
-  readonly run: string
-  readonly facts: ReadonlyMap<string, Fact>
+  readonly facts: () => Facts
 }
 
 /** The facts in these checkpoints, by their keys. */
-const factsOf = (checkpoints: ReadonlyArray<Checkpoint>): Report["facts"] => {
+const factsOf = (checkpoints: ReadonlyArray<Checkpoint>): Facts => {
   const facts = checkpoints.flatMap(({ end, from, log, services }): ReadonlyArray<Fact> => [
     ...log === null ? [] : [{ topic: `log ${log.since}`, service: null, from: undefined, end, digest: log.digest }],
     ...services.flatMap(({ errors, name: service, outputs, schemas, state, stateSchema = schemas }) => [
@@ -45,11 +48,18 @@ const factsOf = (checkpoints: ReadonlyArray<Checkpoint>): Report["facts"] => {
   return new Map(facts.map((fact) => [`${fact.from} ${fact.end} ${fact.topic}`, fact]))
 }
 
+const isSame = Schema.toEquivalence(Checkpoint)
+
+/** Nearly always, two replicas have the very same checkpoints. That is much quicker to see than their facts. */
+const areAlike = (one: Digests, other: Digests): boolean =>
+  one.checkpoints.every((ours) => other.checkpoints.every((theirs) => ours.end !== theirs.end || isSame(ours, theirs)))
+
 /** The first difference between two replicas. Its cause lies after the last checkpoint at which they agreed. */
 const firstDifference = (one: Report, other: Report): Divergence | undefined => {
+  if (areAlike(one, other)) return undefined
   const agreed = new Map<string, number>()
-  for (const [key, { digest, end, from, service, topic }] of one.facts) {
-    const theirs = other.facts.get(key)?.digest
+  for (const [key, { digest, end, from, service, topic }] of one.facts()) {
+    const theirs = other.facts().get(key)?.digest
     if (theirs === digest) agreed.set(topic, end)
     else if (theirs !== undefined) {
       return { nodes: [one.node, other.node], service, from: from ?? agreed.get(topic) ?? 0, end }
@@ -100,7 +110,7 @@ export class Comparison {
   ): Outvoted | undefined {
     const reports = listed.flatMap((node) => {
       const digests = heard.get(node)
-      return digests === undefined ? [] : [{ node, run: digests.run, facts: factsOf(digests.checkpoints) }]
+      return digests === undefined ? [] : [{ ...digests, node, facts: once(() => factsOf(digests.checkpoints)) }]
     })
     this.findings = this.findings.filter(({ divergence: { nodes }, runs }) =>
       nodes.every((node, side) => listed.includes(node) && (heard.get(node)?.run ?? runs[side]) === runs[side])
@@ -112,7 +122,7 @@ export class Comparison {
       }
     }
     const own = reports.find(({ node }) => node === this.self)
-    const voters = reports.filter(({ node }) => members.includes(node) && heard.get(node)?.replay === undefined)
+    const voters = reports.filter(({ node, replay }) => members.includes(node) && replay === undefined)
     return own === undefined || this.findings.length === 0 ? undefined : this.outvote(own, voters, members.length)
   }
 
@@ -121,14 +131,14 @@ export class Comparison {
   }
 
   private outvote(own: Report, voters: ReadonlyArray<Report>, members: number): Outvoted | undefined {
-    for (const [key, { digest }] of own.facts) {
+    for (const [key, { digest }] of own.facts()) {
       for (const voter of voters) {
-        const theirs = voter.facts.get(key)?.digest
+        const theirs = voter.facts().get(key)?.digest
         const divergence = theirs === digest ? undefined : this.between(own.node, voter.node)
         if (theirs === undefined || divergence === undefined) continue
         const majority = [voter.node]
         for (const { facts, node } of voters) {
-          const joins = node !== voter.node && facts.get(key)?.digest === theirs
+          const joins = node !== voter.node && facts().get(key)?.digest === theirs
           if (joins && majority.every((other) => this.between(node, other) === undefined)) majority.push(node)
         }
         const { end, from, service } = divergence

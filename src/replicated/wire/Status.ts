@@ -55,7 +55,7 @@ const ServiceDigest = Schema.Struct({
 /** What a service has computed. */
 export type ServiceDigest = typeof ServiceDigest.Type
 
-const Checkpoint = Schema.Struct({
+export const Checkpoint = Schema.Struct({
   from: Schema.Natural,
   end: Schema.Natural,
   /** Of all batches after the first `since`; `null` until the cluster has an id. */
