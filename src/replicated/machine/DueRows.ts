@@ -176,6 +176,13 @@ export class DueRows {
     return this.first.dueDate?.atMs
   }
 
+  /** How many rows its tables have, whether they are due or not. */
+  get size(): number {
+    let size = 0
+    for (const table of this.tables) size += this.rowsOf(table)?.size ?? 0
+    return size
+  }
+
   /** Takes a new state. It costs O(log n) per table if one of them has changed. */
   follow(state: unknown): void {
     const last = this.state

@@ -148,6 +148,18 @@ it.effect("slow rows get nearly all of the time while nothing else waits", () =>
     expect(Math.max(...all.values().map((one) => one.atMs)) - atMs).toBeLessThan(1.15 * 25 * 300)
   }).pipe(on(InTurns)))
 
+it.effect("light rows get slices of 40 ms, but only half of that once an ordinary call has come", () =>
+  Effect.gen(function* () {
+    const { Add, Long } = yield* Plain.client
+    const largestBatch = Effect.fnUntraced(function* (name: string) {
+      yield* Add({ chores: many(1000, (at) => chore("many", `${name} ${at}`, 0.2)) })
+      const own = [...(yield* Effect.delay(done, 2000)).values()].filter(({ id }) => id.startsWith(name))
+      return Math.max(...Map.groupBy(own, ({ atMs }) => atMs).values().map(({ length }) => length))
+    })
+    expect(yield* largestBatch("alone")).toBeCloseTo(200, -1)
+    expect(yield* Effect.andThen(Long(), largestBatch("beside"))).toBeCloseTo(100, -1)
+  }).pipe(on(InTurns)))
+
 it.effect("a row has the time limit of its procedure, and onStop hears of one that exceeds it", () =>
   Effect.gen(function* () {
     yield* (yield* Plain.client).Add({ chores: [chore("patient", "long", 6000), chore("other", "too long", 6000)] })

@@ -19,8 +19,16 @@ it("due rows rest for as long as they have delayed the log, but not for a slow n
 })
 
 it("the time of other runs does not count as their delay", () => {
-  expect(restAfter(5, 105, true, 60)).toEqual([40])
+  expect(restAfter(5, 205, true, 60)).toEqual([140])
   expect(restAfter(5, 105, true, 5000)).toEqual([])
+})
+
+it("they rest after a short delay only if the slice before has had one too", () => {
+  const waits: Array<number> = []
+  const turns = new Turns({ nowMs: () => 1000, after: (ms) => (waits.push(ms), () => {}) })
+  turns.used("calls", 1)
+  for (const ms of [5, 35, 5, 45, 55]) turns.installed(ms, true)
+  expect(waits).toEqual([50])
 })
 
 it.for([[0.1, 0], [10, 65]] as const)(

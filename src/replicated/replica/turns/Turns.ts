@@ -55,6 +55,9 @@ const searchMs = 300
 /** The least time that quick work gets after a slow run. */
 export const settlingMsAfter = (runMs: number): number => runMs < deposingMs ? 0 : searchMs
 
+/** For so long after an ordinary call, more are expected. */
+const callersMs = 1000
+
 /** The longest that a class gives way to others after a slow run. */
 const maxGivingWayMs = 50
 
@@ -143,6 +146,10 @@ export class Turns {
   private longest = { ms: 0, untilMs: -Infinity }
   /** The time that the log needs for a small batch. It falls at once, and rises slowly. */
   private usualLogMs = Infinity
+  /** Whether the latest full slice of due rows has taken it much longer. */
+  private wasLogDelayed = false
+  /** When a call last ran that was not itself adding due rows in bulk. */
+  private ordinaryCallMs = -Infinity
   /** When the latest short try was stopped. */
   private triedMs = -Infinity
   /** Until when a ticket has the turn. */
@@ -200,6 +207,15 @@ export class Turns {
     this.wait(this.accounts[name], restMs)
   }
 
+  noteOrdinaryCall(): void {
+    this.ordinaryCallMs = this.nowMs()
+  }
+
+  /** Whether any caller needs a quick answer. Those who add due rows in bulk gain more from long slices. */
+  get expectsCalls(): boolean {
+    return this.nowMs() - this.ordinaryCallMs < callersMs
+  }
+
   /** How long all runs have counted for together. */
   get workedMs(): number {
     return this.quickMs + this.slow.totalMs
@@ -214,8 +230,11 @@ export class Turns {
     this.usualLogMs = Math.min(ms, this.usualLogMs + (isFullOfRows ? 0 : 1))
     if (!isFullOfRows) return
     const delayMs = ms - workedMs - this.usualLogMs
+    // A single short delay is usually a garbage collection.
+    const isDelayed = delayMs >= (this.wasLogDelayed ? slowMs : 3 * slowMs)
+    this.wasLogDelayed = delayMs >= slowMs
     const hasClients = this.nowMs() - ms - Math.max(calls.activeMs, reads.activeMs) < briefMs
-    if (hasClients && delayMs >= slowMs) this.wait(due, Math.min(delayMs, briefMs))
+    if (hasClients && isDelayed) this.wait(due, Math.min(delayMs, briefMs))
     // A single node decides without a look at its sockets, and so within the rest after the slice.
     else if (due.cancelWait !== undefined) this.rest("due")
   }

@@ -50,8 +50,11 @@ interface Dependencies {
 /** A run that adds so much to the log counts as slow, however quick its handler is. */
 const slowLength = 2 ** 19
 
-/** Calls without a time limit are sure to be quick. Their batch is nearly done after a slice, and a second one would cost more. */
-const quickSliceMs = 2 * batchSliceMs
+/** The slices of calls and of due rows together. */
+const wholeBatchMs = 2 * batchSliceMs
+
+/** A call that adds so many rows to the due tables of its service does so in bulk. */
+const bulkRows = 32
 
 /** A client may send the same call again under another number. */
 const nameOfWork = (run: Run): string =>
@@ -64,7 +67,15 @@ export class Slice implements Pace {
   /** The services whose due rows it has left for lack of time. */
   private readonly cut = new Set<ServiceInstance>()
   private readonly usedMs = { calls: 0, due: 0 }
-  private dueRuns = 0
+  private readonly dueRuns = { light: 0, heavy: 0 }
+  /**
+   * Whether light rows may use the time that calls leave. A burst that ends within its batch is never stored, which saves the
+   * other nodes half of their work.
+   */
+  private readonly isLong: boolean
+  private hasOrdinaryCall = false
+  /** The size of the due tables before the call that is running, until an ordinary call is found. */
+  private rowsBefore = 0
   /** The class whose time is running, and its run if that has begun. */
   private current: keyof Slice["usedMs"] = "calls"
   private running: Timed | undefined
@@ -82,6 +93,7 @@ export class Slice implements Pace {
     this.with = dependencies
     this.plan = plan
     this.draft = draft
+    this.isLong = !dependencies.turns.expectsCalls
     this.beganMs = this.lapMs = dependencies.turns.nowMs()
   }
 
@@ -102,8 +114,9 @@ export class Slice implements Pace {
 
   /** Whether due rows have used up their slice. Only light rows need a long one to be worth a write to disk. */
   get isFullOfRows(): boolean {
-    const { dueRuns, usedMs: { due } } = this
-    return due >= (dueRuns > 0 && due >= dueRuns * lightMs ? sliceMs : batchSliceMs)
+    const { dueRuns, usedMs: { calls, due } } = this
+    if (dueRuns.heavy > dueRuns.light) return due >= sliceMs
+    return due >= batchSliceMs && (!this.isLong || this.hasOrdinaryCall || calls + due >= wholeBatchMs)
   }
 
   order(services: ReadonlyArray<ServiceInstance>): ReadonlyArray<ServiceInstance> {
@@ -132,8 +145,7 @@ export class Slice implements Pace {
     const { draft: { batch, requests }, with: { agendas, prefetcher } } = this
     const request = this.request = requests[index] ?? violated("a batch has more entries than requests")
     this.lap("calls")
-    const limitMs = request.runnable.limitMs === Infinity ? quickSliceMs : batchSliceMs
-    if ((index > 0 && this.usedMs.calls >= limitMs) || agendas.holdUp(request.entry)) return false
+    if ((index > 0 && this.isFullOfCalls(request.runnable)) || agendas.holdUp(request.entry)) return false
     // Whoever has waited for a slow run must not wait for a second one.
     if (this.hadSlowRun && (index > 0 || this.runs.at(-1)?.canWait === true)) return false
     prefetcher?.before(batch.entries, index)
@@ -175,6 +187,7 @@ export class Slice implements Pace {
     const canWait = chosen !== undefined && !(reason._tag === "Row" && reason.row === this.resumedRow)
     this.running = { run, runnable, canWait, afterMs: this.lapMs - this.beganMs, ms: 0 }
     this.runs.push(this.running)
+    if (kind === "calls" && !this.hasOrdinaryCall) this.rowsBefore = service.dueWork.rows.size
     const { crashes, overruns } = this.with.turns
     const refusal = crashes.begin(runnable, run, nameOfWork)
     if (refusal !== undefined && overruns.defectOf(run, nameOfRun) === undefined) {
@@ -202,6 +215,7 @@ export class Slice implements Pace {
       if (turns.overruns.defectOf(run, nameOfRun) === undefined) turns.ran(runnable, ms)
     }
     if (this.draft.requests.length > 0) turns.used("calls", calls)
+    if (this.hasOrdinaryCall) turns.noteOrdinaryCall()
     if (this.rows.size > 0 || due >= batchSliceMs / 2) turns.used("due", due)
     if (this.isFullOfRows) turns.rest("due")
     agendas.settle(this.cut)
@@ -216,6 +230,13 @@ export class Slice implements Pace {
     if (this.mayRunRows) return agenda.next(this.hasLookedEnough)
     this.cut.add(service)
     return undefined
+  }
+
+  /** Calls without a time limit are sure to be quick. Their batch is nearly done after a slice, and a second one would cost more. */
+  private isFullOfCalls({ limitMs }: Runnable): boolean {
+    const { calls, due } = this.usedMs
+    if (limitMs === Infinity) return calls >= wholeBatchMs
+    return calls >= batchSliceMs || (this.isLong && !this.hasOrdinaryCall && calls + due >= wholeBatchMs)
   }
 
   private get mayRunRows(): boolean {
@@ -238,6 +259,11 @@ export class Slice implements Pace {
     return ms < lightMs ? 0 : Math.min(ms, slowMs, limitMs)
   }
 
+  private count({ ms, run: { reason, service } }: Timed): void {
+    if (reason._tag !== "Call") this.dueRuns[ms < lightMs ? "light" : "heavy"]++
+    else this.hasOrdinaryCall ||= service.dueWork.rows.size < this.rowsBefore + bulkRows
+  }
+
   /** Ends the run that is under way. The time from now on belongs to this class. */
   private lap(next: Slice["current"]): void {
     const { running } = this
@@ -251,7 +277,7 @@ export class Slice implements Pace {
     if (running !== undefined) running.ms = ms
     if (running !== undefined && ms >= slowMs) this.hadSlowRun = true
     else this.usedMs[this.current] += ms
-    if (running !== undefined && this.current === "due") this.dueRuns++
+    if (running !== undefined) this.count(running)
     this.running = undefined
     this.current = next
     this.lapMs = nowMs
