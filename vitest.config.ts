@@ -1,6 +1,7 @@
 import { availableParallelism } from "node:os"
 import { defineConfig, type TestProjectConfiguration } from "vitest/config"
 import { BaseSequencer, type TestSpecification } from "vitest/node"
+import { nodeVariables } from "./src/internal/program.ts"
 
 /** Short files that run for long. In a clean checkout Vitest goes by size, and would run them last, beside idle cores. */
 const isLong = ({ moduleId }: TestSpecification): boolean =>
@@ -40,12 +41,18 @@ const quick = [
 /** When a test counts as hung. Some system tests compute for two minutes, and a busy machine gives them a third of a core. */
 const hangMsOf = (mode: string): number => mode === "system" ? 600_000 : 180_000
 
+/**
+ * Deno has one cache of compiled code, and fills it anew whenever these flags change. That doubles the time to start a process.
+ * So all processes of system tests get those of a node. The size of the young heap does not count.
+ */
+const ofNodes = { DENO_V8_FLAGS: nodeVariables({}).DENO_V8_FLAGS.replace(/--max-semi-space-size=\d+,/, "") }
+
 export default defineConfig(({ mode }) => ({
   test: {
     ...{ system: { include: [system], isolate: false }, kubernetes: { include: [kubernetes] } }[mode] ??
       { projects: quick },
     // Otherwise a Deno that a test starts may report downloads and locks among the output of its program.
-    env: { DENO_LOG: "error" },
+    env: { DENO_LOG: "error", ...mode === "system" && ofNodes },
     // `threads` is flaky under Deno; `forks` is not.
     pool: "forks",
     // One more than there are cores, since tests of real processes spend much of their time waiting.

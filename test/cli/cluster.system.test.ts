@@ -5,6 +5,7 @@
 import process from "node:process"
 import { existsSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs"
 import { describe, expect, it } from "vitest"
+import { nodeVariables } from "../../src/internal/program.ts"
 import { release } from "../../src/serve/version.ts"
 import { collect } from "../serve/observability/collector.ts"
 import { needs } from "../support/programs.ts"
@@ -17,6 +18,13 @@ needs("ps")
 const soon = () => ({ signal: AbortSignal.timeout(20_000) })
 
 describe("synod start", () => {
+  it("gives its nodes the V8 flags that keep their handlers stoppable", async () => {
+    const own = { DENO_V8_FLAGS: "--max-semi-space-size=8" }
+    const [, pid] = await boot(own).printed(/^a │ process (\d+),/)
+    expect(readFileSync(`/proc/${pid}/environ`, "utf8").split("\0"))
+      .toContain(`DENO_V8_FLAGS=${nodeVariables(own).DENO_V8_FLAGS}`)
+  })
+
   it("starts three processes that survive a killed leader, lose nothing acknowledged, and stop with it", async () => {
     const cluster = boot()
     const ask = (...args: ReadonlyArray<string>) => command(...args, "--nodes", cluster.nodes)

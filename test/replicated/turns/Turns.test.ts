@@ -7,7 +7,7 @@ const restAfter = (usualMs: number, ms: number, hasClients: boolean, workedMs = 
   const waits: Array<number> = []
   const turns = new Turns({ nowMs: () => 1000, after: (ms) => (waits.push(ms), () => {}) })
   if (hasClients) turns.used("calls", 1)
-  turns.installed(usualMs, false)
+  turns.installed(usualMs, false, 0)
   turns.installed(ms, true, workedMs)
   return waits
 }
@@ -27,7 +27,7 @@ it("they rest after a short delay only if the slice before has had one too", () 
   const waits: Array<number> = []
   const turns = new Turns({ nowMs: () => 1000, after: (ms) => (waits.push(ms), () => {}) })
   turns.used("calls", 1)
-  for (const ms of [5, 35, 5, 45, 55]) turns.installed(ms, true)
+  for (const ms of [5, 35, 5, 45, 55]) turns.installed(ms, true, 0)
   expect(waits).toEqual([50])
 })
 

@@ -225,7 +225,7 @@ export class Turns {
    * Notes how long the log has taken for a batch, and how much of that other runs have taken. Long rows cost every node far more
    * than their handlers' time, and only this shows it. So while clients are active, due rows rest for as long as they have delayed the log.
    */
-  installed(ms: number, isFullOfRows: boolean, workedMs = 0): void {
+  installed(ms: number, isFullOfRows: boolean, workedMs: number): void {
     const { calls, due, reads } = this.accounts
     this.usualLogMs = Math.min(ms, this.usualLogMs + (isFullOfRows ? 0 : 1))
     if (!isFullOfRows) return
