@@ -9,6 +9,7 @@ import { type Work, worksOf } from "../../actors/jobs/Work.ts"
 import { workApart } from "../../actors/jobs/worker.ts"
 import { loggers } from "../../internal/logging.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
+import { saysNoProcedure } from "../../replicated/wire/wording.ts"
 import { singletonsOf } from "../../serve/services.ts"
 import { HostCommand } from "../../services/workers.ts"
 import { Extensions } from "../Extensions.ts"
@@ -30,6 +31,8 @@ const worksNamed = Effect.fnUntraced(function* (names: ReadonlyArray<string>) {
   return yield* failure(`this program has no job "${unknown}": use ${all.map(({ name }) => name).join(", ")}`)
 })
 
+const hidden = "the nodes show no jobs to this client: give their token in SYNOD_TOKEN or --token"
+
 /** A node with open actors admits a client without a token, and only hides its services. So this asks for jobs. */
 const checkAccess = ({ name, users }: Work) =>
   Effect.forEach(
@@ -38,6 +41,7 @@ const checkAccess = ({ name, users }: Work) =>
       Effect.flatMap(sourceOf(user).client, ({ _demand }) => _demand({ job: name })).pipe(
         Effect.timeoutOption("1 second"),
         Effect.catchIf((error) => error._tag === "Unavailable" && error.isRefused !== true, () => Effect.void),
+        Effect.catchIf((error) => error._tag === "Rejected" && saysNoProcedure(error.problem), () => failure(hidden)),
       ),
   )
 

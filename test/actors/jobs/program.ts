@@ -49,6 +49,14 @@ const Task = Job.make("Task", {
 
 const payload = { text: Schema.String.check(Schema.isPattern(/^(\w+\s?)*$/)) }
 
+class Anybody extends RpcMiddleware.Service<Anybody>()("Anybody") {}
+const Door = Actor.make("Door", { rpcs: RpcGroup.make(Rpc.make("Knock")).middleware(Anybody) })
+const door = Actor.implement(Door, {
+  open: true,
+  uses: process.env.OPEN === "with jobs" ? [Task] : [],
+  handlers: { Knock: () => Effect.void },
+}).provide(Layer.succeed(Anybody, (next) => next))
+
 export const Boss = Actor.make("Boss", {
   rpcs: RpcGroup.make(Rpc.make("Give", { payload }), Rpc.make("Slip", { payload })),
 })
@@ -61,13 +69,6 @@ const boss = Actor.implement(Boss, {
   },
   onResult: { Task: ({ payload, result }) => Effect.log(`${payload}: ${Result.merge(result)?.message ?? "done"}`) },
 })
-
-class Anybody extends RpcMiddleware.Service<Anybody>()("Anybody") {}
-const Door = Actor.make("Door", { rpcs: RpcGroup.make(Rpc.make("Knock")).middleware(Anybody) })
-const door = Actor.implement(Door, {
-  open: true,
-  handlers: { Knock: () => Effect.void },
-}).provide(Layer.succeed(Anybody, (next) => next))
 
 if (import.meta.main) {
   // An error that has nothing to do with any job.

@@ -130,6 +130,13 @@ it("a worker without the token fails although an actor is open, and with it the 
   }
 })
 
+it("a worker without the token hears of that also if the open actor has the job", async () => {
+  const env = { OPEN: "with jobs" }
+  const { address } = await startNode({ ...env, SYNOD_TOKEN: "a-token-for-all-clients" })
+  const worker = run(["work", "--nodes", address], env, program)
+  expect([await worker.ended, worker.lines.join()]).toEqual([1, expect.stringContaining("give their token")])
+})
+
 it.each(["exits", "exits by Deno"])("synod start restarts a node whose job %s", async (text) => {
   const cluster = boot({}, program)
   await cluster.up()
