@@ -100,7 +100,7 @@ export interface Pace {
   /** The next due row of a service, if one may run. It is nested if the due row of another service waits for it. */
   nextRow(service: ServiceInstance, isNested: boolean): DueRow | undefined
   /** How many due rows a service may handle in this batch. */
-  maxRows?(service: ServiceInstance): number
+  maxRows(service: ServiceInstance): number
   /** Whether the entry at this index may run. If not, the batch ends before it. */
   takes(index: number): boolean
   /** Whether a call whose locks are free again may run in this batch. If not, it goes back to its node's queue. */
@@ -108,11 +108,11 @@ export interface Pace {
   /** Called right before an outermost handler runs. */
   begin(run: Run): void
   /** Whether a due row whose locks are free again may run in this batch. If not, it waits for its turn. */
-  resumesRow?(service: ServiceInstance, row: DueRow): boolean
+  resumesRow(service: ServiceInstance, row: DueRow): boolean
   /** Called when locks were freed. Returns whether any due row has waited for them. */
-  freeRows?(): boolean
+  freeRows(): boolean
   /** Called after the last one, before the write set is made. */
-  finish?(): void
+  finish(): void
 }
 
 /** The part of evaluating that is the same under all rules. */
@@ -140,7 +140,7 @@ export abstract class Evaluator extends MachineState {
       hasTime: () => this.pace?.resumes() !== false,
       runDue: (service) => this.runDue(service, this.seed),
       runRow: (service, row) => this.runRow(service, row),
-      runFreedRows: () => this.pace?.freeRows?.() && this.sweep(),
+      runFreedRows: () => this.pace?.freeRows() && this.sweep(),
     }, installed.transactions)
     this.transactions = this.scheduler.transactions
   }
@@ -177,7 +177,7 @@ export abstract class Evaluator extends MachineState {
       answers.push(this.answer(entry, head.seed))
       scheduler.wake()
     }
-    pace?.finish?.()
+    pace?.finish()
     const { clients, ordinal, published } = this
     this.pace = undefined
     this.clients = []
@@ -377,7 +377,7 @@ export abstract class Evaluator extends MachineState {
 
   private runRow(service: ServiceInstance, row: DueRow): void {
     const rows = [row]
-    if (this.pace?.resumesRow?.(service, row) === true) this.runRows(service, this.seed, () => rows.pop())
+    if (this.pace?.resumesRow(service, row) === true) this.runRows(service, this.seed, () => rows.pop())
   }
 
   private runRows(service: ServiceInstance, seed: number, nextRow: (() => DueRow | undefined) | undefined): void {
@@ -390,7 +390,7 @@ export abstract class Evaluator extends MachineState {
       const reason: Reason = row === undefined ? { _tag: "Deadline" } : { _tag: "Row", row }
       return this.nextFrame({ service, where, reason }, seed, undefined, speculation)
     }
-    service.dueWork.runOverdue(this, frameOf, nextRow, pace?.maxRows?.(service))
+    service.dueWork.runOverdue(this, frameOf, nextRow, pace?.maxRows(service))
     runningDue.delete(service)
   }
 

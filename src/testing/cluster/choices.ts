@@ -8,6 +8,7 @@ import type { Batch } from "../../replicated/machine/Batch.ts"
 import type { DueRow } from "../../replicated/machine/DueRows.ts"
 import type { Pace } from "../../replicated/machine/Evaluator.ts"
 import type { MachineState } from "../../replicated/machine/MachineState.ts"
+import type { Overrun } from "../../replicated/machine/Runnable.ts"
 import type { ServiceInstance } from "../../replicated/machine/ServiceInstance.ts"
 
 /** A due row, and how many runs and entries of its batch had begun when it was chosen. */
@@ -29,16 +30,32 @@ export interface Choices {
   /** The order of the services in each sweep for due work. */
   readonly orders: Array<ReadonlyArray<string>>
   readonly rows: Array<ChosenRow>
+  /** Each time that locks were freed: whether due rows went on. */
+  readonly wentOn: Array<boolean>
+  /** For each run, its defect if the leader had stopped an earlier try. */
+  readonly overruns: Array<Overrun | undefined>
 }
 
 /** The choices of a leader that has run nothing yet. */
-export const noChoices = (batch: Batch): Choices => ({ batch, entries: 0, resumed: 0, orders: [], rows: [] })
+export const noChoices = (batch: Batch): Choices => ({
+  batch,
+  entries: 0,
+  resumed: 0,
+  orders: [],
+  rows: [],
+  wentOn: [],
+  overruns: [],
+})
 
 const nameOf = ({ service }: ServiceInstance): string => service.name
 
 /** A pace that adds the choices of another one to `choices`. */
 export const recording = (pace: Pace, choices: Choices): Pace => {
   let runs = 0
+  const noted = (goesOn: boolean): boolean => {
+    choices.wentOn.push(goesOn)
+    return goesOn
+  }
   return {
     order: (services) => {
       const ordered = pace.order(services)
@@ -57,7 +74,10 @@ export const recording = (pace: Pace, choices: Choices): Pace => {
       return isTaken
     },
     resumes: () => pace.resumes() && ++choices.resumed > 0,
-    finish: () => pace.finish?.(),
+    resumesRow: (service, row) => noted(pace.resumesRow(service, row)),
+    freeRows: () => noted(pace.freeRows()),
+    maxRows: (service) => pace.maxRows(service),
+    finish: () => pace.finish(),
     begin: (run) => {
       runs++
       pace.begin(run)
@@ -67,7 +87,8 @@ export const recording = (pace: Pace, choices: Choices): Pace => {
 
 /** A pace by which another machine makes the same choices. */
 export const following = (choices: Choices, machine: MachineState): Pace => {
-  const done = { sweeps: 0, rows: 0, runs: 0, entries: 0, resumed: 0 }
+  const done = { sweeps: 0, rows: 0, runs: 0, entries: 0, resumed: 0, wentOn: 0 }
+  const goesOn = () => choices.wentOn[done.wentOn++] === true
   const nextOf = (service: ServiceInstance) => {
     const next = choices.rows[done.rows]
     const isNow = next?.service === nameOf(service) && next.runs <= done.runs && next.entries <= done.entries
@@ -86,6 +107,10 @@ export const following = (choices: Choices, machine: MachineState): Pace => {
       return index < choices.entries
     },
     resumes: () => done.resumed++ < choices.resumed,
+    resumesRow: goesOn,
+    freeRows: goesOn,
+    maxRows: () => Infinity,
     begin: () => void done.runs++,
+    finish: () => {},
   }
 }

@@ -55,11 +55,17 @@ export const observed = (Base: typeof StateMachine, observer: Observer): typeof 
     }
 
     override fork(policy: Policy): LeaderEvaluator {
-      const evaluator = super.fork(policy)
+      let choices: Choices | undefined
+      const overrunOf: Policy["overrunOf"] = (run) => {
+        const overrun = policy.overrunOf(run)
+        choices?.overruns.push(overrun)
+        return overrun
+      }
+      const evaluator = super.fork({ ...policy, overrunOf })
       const evaluate = evaluator.evaluate.bind(evaluator)
       evaluator.evaluate = (batch, pace) =>
         during(batch, (defects) => {
-          const choices = noChoices(batch)
+          choices = noChoices(batch)
           const evaluation = evaluate(batch, pace && recording(pace, choices))
           const { answers, late } = evaluation
           // A leader that runs out of time leaves the later entries for its next batch.

@@ -25,6 +25,7 @@ import type * as ReplicatedService from "../../../replicated/ReplicatedService.t
 import { readyMade } from "../../../serve/services.ts"
 import * as SimulatedKeys from "../../cluster/keys.ts"
 import * as Site from "../../cluster/Site.ts"
+import { forFree } from "../../simulation/Processor.ts"
 import { awaitBusy, calm, IsSmallDay, oneOf } from "../chance.ts"
 import { ignoringUndeclared, logFaultSituations, nodeSituations, reachable, serviceClaims } from "../claims.ts"
 import { withAttackers } from "../log/Attacker.ts"
@@ -91,7 +92,8 @@ const startAudited: (suite: Suite, stage: Stage) => Effect.Effect<AuditedWorkloa
     const explain = (where: string): boolean => {
       if (made !== undefined || journal.position === 0) return false
       const early = makeAudit()
-      early.replayLog()
+      // This runs within a task of the node that has found the defect.
+      forFree(() => early.replayLog())
       if (early.hasFailed) made = early
       return early.hasExplained(where)
     }

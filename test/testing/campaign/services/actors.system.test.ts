@@ -2,8 +2,9 @@
 import { expect, it } from "@effect/vitest"
 import { Effect, Result, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
-import { Actor, Job, type JobFailed, NeedsToken, type ReplicatedService } from "@synod/synod"
+import { Actor, Internal, Job, type JobFailed, NeedsToken, type ReplicatedService, TimeLimit } from "@synod/synod"
 import { Pbft } from "@synod/synod/protocols"
+import { busyFor } from "@synod/synod/testing"
 import { Finding, ofService, Plan, withNodeCount } from "../../../../src/testing/campaign/mod.ts"
 
 const dayOf = Effect.fnUntraced(function* (service: ReplicatedService.Any) {
@@ -40,6 +41,25 @@ it.effect("a defect in onResult fails the day", () =>
     )
     expect(violations).toMatchObject([{ kind: "defect", what: expect.stringContaining("no card") }])
   }))
+
+const Till = Actor.make("Till", {
+  rpcs: RpcGroup.make(Rpc.make("Buy"), Rpc.make("Pay").annotate(Internal, true).annotate(TimeLimit, 100)),
+})
+
+it.effect.each([6000, Infinity])(
+  "a handler that takes %d ms fails the day with its overrun, and nothing else",
+  (ms) =>
+    Effect.gen(function* () {
+      const slow = Effect.sync(() => busyFor(ms))
+      const ofCall = Actor.implement(Cart, { handlers: { Buy: () => slow } })
+      const ofMessage = Actor.implement(Till, { handlers: { Buy: () => Till.send().Pay(), Pay: () => slow } })
+      for (const service of [ofCall, ofMessage]) {
+        const { violations } = yield* dayOf(service)
+        const what = expect.stringMatching(/it was stopped after (5s|100ms)[^]*It came after/)
+        expect(violations).toMatchObject([{ kind: "defect", what }])
+      }
+    }),
+)
 
 it.effect("a day whose nodes refuse to start fails with their reason, and has a trace", () =>
   Effect.gen(function* () {

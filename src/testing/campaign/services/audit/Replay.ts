@@ -10,7 +10,7 @@ import type { Invariant } from "../../../../replicated/Invariant.ts"
 import type { Answer, Batch, Call } from "../../../../replicated/machine/Batch.ts"
 import { CommandEvaluator } from "../../../../replicated/machine/commands/CommandEvaluator.ts"
 import { Migrations } from "../../../../replicated/machine/deploy/Migrations.ts"
-import { type Evaluation, Evaluator, type Pace, type Run } from "../../../../replicated/machine/Evaluator.ts"
+import { type Evaluation, Evaluator, type Run } from "../../../../replicated/machine/Evaluator.ts"
 import type { Frame } from "../../../../replicated/machine/Frame.ts"
 import type { Limits } from "../../../../replicated/machine/limits.ts"
 import type { Dispatch } from "../../../../replicated/machine/Local.ts"
@@ -45,6 +45,8 @@ const withoutMigrations = (service: Compiled): Compiled =>
 abstract class Stepwise extends CommandEvaluator {
   /** The exit of the latest handler. */
   #exit: Exit | undefined
+  /** Those of the runs that have yet to begin in this batch. */
+  #overruns: Choices["overruns"] = []
 
   /** Called before each call and after each batch, and with its execution after each call. */
   protected abstract paused(execution?: Execution): void
@@ -54,13 +56,25 @@ abstract class Stepwise extends CommandEvaluator {
     this.settle()
   }
 
-  override evaluate(batch: Batch, pace?: Pace): Evaluation {
-    // Nodes that run commands have no pace, so their evaluator takes none.
-    const evaluation = pace === undefined
-      ? super.evaluate(batch)
-      : asInCommands(() => Evaluator.prototype.evaluate.call(this, batch, pace))
+  override evaluate(batch: Batch): Evaluation {
+    const evaluation = super.evaluate(batch)
     this.paused()
     return evaluation
+  }
+
+  /** Evaluates a batch as its leader has. Nodes that run commands have no pace, so their evaluator takes none. */
+  follow(choices: Choices): Evaluation {
+    this.#overruns = [...choices.overruns]
+    const evaluation = asInCommands(() =>
+      Evaluator.prototype.evaluate.call(this, choices.batch, following(choices, this))
+    )
+    this.paused()
+    return evaluation
+  }
+
+  protected override begin(run: Run, frame: Frame<ServiceInstance>): Frame<ServiceInstance> {
+    const overrun = this.#overruns.shift()
+    return super.begin(run, overrun === undefined ? frame : { ...frame, overrun })
   }
 
   /** Runs a call without a session. Returns `undefined` if it does not count. */
@@ -203,12 +217,10 @@ export class Replay extends Stepwise {
     return super.evaluate(batch)
   }
 
-  /** Evaluates a batch as its leader has. */
-  follow(choices: Choices): Evaluation {
-    const { batch } = choices
-    this.#batch = batch
-    this.#second.evaluate(batch, following(choices, this.#second))
-    return super.evaluate(batch, following(choices, this))
+  override follow(choices: Choices): Evaluation {
+    this.#batch = choices.batch
+    this.#second.follow(choices)
+    return super.follow(choices)
   }
 
   /** Lets time pass until that of a batch. Runs what is due, but no entry. */
