@@ -61,6 +61,8 @@ export const LongRun = Schema.Struct({
   actor: Schema.String,
   sender: Schema.optionalKey(Schema.String),
   isDue: Schema.optionalKey(Schema.Boolean),
+  /** When its row was due, if it has overrun. */
+  cohort: Schema.optionalKey(Schema.Finite),
   isRetry: Schema.optionalKey(Schema.Boolean),
   ms: Schema.Natural,
   /** Present if it has exceeded its time limit; see `replica/turns/Overruns.ts`. */

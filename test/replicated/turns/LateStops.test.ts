@@ -99,7 +99,8 @@ it("a stall without processor time counts against a run only if it meets the sam
 it.effect("after a late stop, endless runs of many actors still cost the time limit only twice", () =>
   Effect.gen(function* () {
     const at = yield* User.client
-    yield* at("first").Hash({ ms: 1500 })
-    const [took] = yield* Effect.timed(Effect.forEach("abcdef", (key) => Effect.exit(at(key).Hash({ ms: -1 }))))
-    expect(Duration.toSeconds(took)).toBeLessThan(15)
+    yield* at("first").Hash({ ms: 600 })
+    const endless = (key: string) => Effect.map(Effect.flip(Effect.sandbox(at(key).Hash({ ms: -1 }))), String)
+    const limits = (yield* Effect.forEach("abcdef", endless)).map((why) => /stopped after ([^,;]+)/.exec(why)?.[1])
+    expect(limits).toEqual(["5s", "5s", ...Array(4).fill("1s 200ms")])
   }).pipe(onCluster(1)))

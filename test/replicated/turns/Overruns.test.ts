@@ -23,7 +23,7 @@ it("one overrun shortens only the runs of that procedure for that actor, and eac
 
 it("after two overruns, only actors for which the procedure has ended keep its time limit", () => {
   const { costs, overruns } = setUp()
-  costs.note(run("known"), 900, true)
+  costs.note(run("known"), 90, true)
   costs.note(run("stopped"), 250, false)
   for (const actor of ["ann", "bob"]) overruns.add({ procedure: "Room.Post" }, actor)
   expect(["known", "stopped", "new"].map((actor) => overruns.allowedMs(run(actor)))).toEqual([5000, 250, 250])
@@ -46,6 +46,38 @@ it("overruns of messages do not shorten calls, and those of their retries shorte
     overruns.add(retry, actor)
     expect(allowed()).toEqual([5000, 5000, 250])
   }
+})
+
+it("one actor that overruns again and again shortens nobody else's runs", () => {
+  const { clock, overruns } = setUp()
+  for (const minutes of [0, 5, 10]) {
+    clock.nowMs += minutes * 60_000
+    overruns.add(run("ann"), "ann")
+    expect(overruns.allowedMs(run("new"))).toBe(5000)
+  }
+})
+
+it("after two overruns, a new actor still gets twice the time that others have needed, but not at each retry", () => {
+  const { costs, overruns } = setUp()
+  const row = { ...run("new"), isDue: true }
+  costs.note(run("known"), 400, true)
+  costs.note(run("stopped"), 2000, false)
+  for (const actor of ["ann", "bob"]) overruns.add(row, actor)
+  expect([row, { ...row, isRetry: true }].map((one) => overruns.allowedMs(one))).toEqual([800, 250])
+})
+
+it("a burst of endless rows shortens no later row, until one of those overruns too", () => {
+  const { clock, overruns } = setUp()
+  const dueAt = (cohort: number) => ({ ...run("new"), isDue: true, cohort })
+  const allowed = (...times: Array<number>) => times.map((ms) => overruns.allowedMs(dueAt(ms)))
+  for (const actor of ["ann", "bob"]) overruns.add(dueAt(0), actor)
+  clock.nowMs = 20_000
+  expect(allowed(100, 20_000)).toEqual([250, 5000])
+  overruns.add(dueAt(20_000), "cy")
+  expect(allowed(100, 70_000)).toEqual([250, 250])
+  clock.nowMs = 600_000
+  overruns.add(dueAt(600_000), "dee")
+  expect(allowed(600_100, 620_000)).toEqual([250, 5000])
 })
 
 it("the overrun of a service counts against the payload, and not against the client", () => {

@@ -131,6 +131,8 @@ class OfProcedure {
   readonly slowActors = new Recent<Slow>(maxRemembered)
   /** After a late stop, it counts as unstoppable until so many more new actors have been quick. */
   unstoppableRuns = 0
+  /** About the longest of the latest slow runs that have ended by themselves. */
+  neededMs = 0
   private readonly ofRequests = new Trends()
   private readonly ofDueRows = new Trends()
   /** Two generations, since every call changes them, and evicting one at a time is slow. */
@@ -221,6 +223,11 @@ export class Costs {
     return this.procedures.get(procedure)?.hasEnded(actor) === true
   }
 
+  /** The time that the slow runs of a procedure have needed lately; 0 if none has ended. */
+  neededMs({ procedure }: Named): number {
+    return this.procedures.get(procedure)?.neededMs ?? 0
+  }
+
   /** The time after which the latest run for this actor was stopped; 0 if it was not. */
   wasStoppedAfter({ actor, procedure }: Named): number {
     return this.procedures.get(procedure)?.slowActors.get(actor)?.stoppedMs ?? 0
@@ -239,6 +246,7 @@ export class Costs {
     if (known.unstoppableRuns > 0 && lastMs === undefined) {
       known.unstoppableRuns = ms < slowMs ? known.unstoppableRuns - 1 : calmRuns
     }
+    if (hasEnded && ms >= slowMs) known.neededMs = Math.max(ms, known.neededMs * fading.by)
     if (run.cohort !== undefined) known.trendsOf(run).note(run, ms, lastMs)
     known.noteActor(run.actor, Math.max(ms, Math.min(lastMs ?? 0, fading.from) * fading.by), hasEnded ? 0 : ms)
   }

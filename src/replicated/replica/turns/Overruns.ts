@@ -3,8 +3,8 @@
  *
  * - The run itself is in **quarantine**: its repeat dies at once, and so its caller or its row learns of the fault.
  * - Its actor is on **probation**: further runs of that procedure get only a short time.
- * - After a second overrun, the procedure is on probation for all actors that have not yet shown that it ends for them.
- *   Calls, due rows and their retries count separately, so an old burst of endless messages does not stop new work.
+ * - After an overrun of a second actor, the procedure is on probation for all actors that have not yet shown that it ends for
+ *   them. Calls, due rows and their retries count separately. Rows are spared if they differ from all culprits: see `Culprits.ts`.
  *
  * A probation ends by itself. For an actor and for retries, the next one lasts twice as long.
  *
@@ -22,6 +22,7 @@ import { Overrun, type Runnable } from "../../machine/Runnable.ts"
 import type { LongRun } from "../../machine/WriteSet.ts"
 import { maxOverruns } from "../limits.ts"
 import { type Costs, type Named, slowMs } from "./Costs.ts"
+import { Culprits } from "./Culprits.ts"
 import { LostRuns } from "./LostRuns.ts"
 
 /** The longest run after which a leader is still sure to lead. It is half an election timeout. */
@@ -53,7 +54,7 @@ interface Probation {
   readonly untilMs: number
 }
 
-type Grouped = Pick<Runnable, "procedure" | "isDue" | "isRetry" | "sender">
+type Grouped = Pick<Runnable, "procedure" | "isDue" | "isRetry" | "sender" | "cohort">
 
 /** The runs of a procedure that go on probation together. */
 const groupOf = ({ isDue, isRetry, procedure }: Grouped): string =>
@@ -121,7 +122,7 @@ export const culpritOf = ({ actor, payload }: Runnable): string =>
 
 /** Describes a run for other nodes. */
 export const reportOf = (
-  { actor, isDue, isRetry, procedure, sender }: Runnable,
+  { actor, cohort, isDue, isRetry, procedure, sender }: Runnable,
   ms: number,
   culprit?: string,
 ): LongRun => ({
@@ -129,6 +130,7 @@ export const reportOf = (
   actor,
   ...sender !== undefined && { sender },
   ...isDue && { isDue },
+  ...isDue && typeof cohort === "number" && culprit !== undefined && { cohort },
   ...isRetry && { isRetry },
   ms: Math.round(ms),
   ...culprit !== undefined && { culprit },
@@ -152,9 +154,9 @@ export class Overruns {
   private readonly ofActors = new Recent<Probation>(maxOverruns)
   /** Those among them whose stop has come late. */
   private readonly unstoppable = new Recent<true>(maxOverruns)
-  private readonly ofGroups = new Map<string, Probation>()
-  /** For each procedure whose due rows have overrun, their sender; `undefined` unless all had the same. */
-  private readonly soleSenders = new Map<string, string | undefined>()
+  /** Each has the culprit of its latest overrun. */
+  private readonly ofGroups = new Map<string, Probation & { readonly culprit: string }>()
+  private readonly culprits: Culprits
   /** For the runs that were stopped lately, the time that the heap allows. */
   private readonly byHeap = new Recent<{ readonly ms: number; readonly untilMs: number }>(maxOverruns)
   private readonly costs: Costs
@@ -163,6 +165,7 @@ export class Overruns {
   constructor(costs: Costs, nowMs: () => number) {
     this.costs = costs
     this.nowMs = nowMs
+    this.culprits = new Culprits(nowMs)
     this.lostRuns = new LostRuns(nowMs)
   }
 
@@ -216,24 +219,34 @@ export class Overruns {
     if (allowance !== undefined) return allowance === "full" ? limitMs : Math.min(limitMs, shortMs)
     if (this.ofGroups.size === 0) return limitMs
     if (this.lasts(this.ofActors.get(`${procedure} ${culpritOf(runnable)}`))) return Math.min(limitMs, shortMs)
-    if (this.costs.isUnstoppable(runnable)) return limitMs
-    const soleSender = runnable.isDue ? this.soleSenders.get(procedure) : undefined
-    if (soleSender !== undefined && soleSender !== runnable.sender) return limitMs
+    if (!this.isDoubted(runnable)) return limitMs
+    return Math.min(
+      limitMs,
+      runnable.isRetry ? briefMs : Math.max(briefMs, Math.ceil(2 * this.costs.neededMs(runnable))),
+    )
+  }
+
+  /** Whether a run is on probation because others like it have overrun. */
+  private isDoubted(runnable: Runnable): boolean {
+    const { costs, culprits } = this
+    if (costs.isUnstoppable(runnable) || costs.hasEnded(runnable)) return false
+    if (runnable.isDue && culprits.differFrom(runnable)) return false
     const groups = [groupOf(runnable), groupOf({ ...runnable, isRetry: false })]
-    const isDoubted = groups.some((group) => this.lasts(this.ofGroups.get(group)))
-    return isDoubted && !this.costs.hasEnded(runnable) ? Math.min(limitMs, briefMs) : limitMs
+    return groups.some((group) => this.lasts(this.ofGroups.get(group)))
   }
 
   /** Notes that a run has had its whole time limit. `culprit` is the result of `culpritOf`. */
   add(run: Grouped, culprit: string): void {
     const name = `${run.procedure} ${culprit}`
     const group = groupOf(run)
-    if (run.isDue) this.noteSender(run)
+    if (run.isDue) this.culprits.add(run)
     // If the stop was late, `LateStops` corrects this right afterwards.
     this.costs.noteStop(run.procedure, "in time")
     const { ofActor, ofProcedure, ofRetries } = probationMs
     this.ofActors.set(name, this.after(this.ofActors.get(name), ofActor))
-    this.ofGroups.set(group, this.after(this.ofGroups.get(group), run.isRetry ? ofRetries : ofProcedure))
+    const last = this.ofGroups.get(group)
+    if (last?.culprit === culprit && !run.isRetry) return
+    this.ofGroups.set(group, { ...this.after(last, run.isRetry ? ofRetries : ofProcedure), culprit })
   }
 
   /** Notes an overrun with a late stop. Returns false if its culprit is on probation for one already. */
@@ -269,11 +282,6 @@ export class Overruns {
     if (nowMs >= this.quarantinesEndMs) this.quarantinesEndMs = undefined
     const found = this.quarantined.get(nameOf(run))
     return found !== undefined && nowMs < found.untilMs ? found.defect : undefined
-  }
-
-  private noteSender({ procedure, sender }: Grouped): void {
-    const isSame = !this.soleSenders.has(procedure) || this.soleSenders.get(procedure) === sender
-    this.soleSenders.set(procedure, isSame ? sender : undefined)
   }
 
   private lasts(probation: Probation | undefined): boolean {
