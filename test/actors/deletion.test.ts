@@ -39,6 +39,10 @@ class Leader extends LeaderEvaluator {
       nextRow: () => steps-- > 0 ? dueWork.rows.firstAt(this) : undefined,
       takes: () => true,
       resumes: () => true,
+      resumesRow: () => false,
+      freeRows: () => false,
+      maxRows: () => Infinity,
+      finish: () => {},
       begin: () => {},
     })
     dueWork.isSuspended = true
