@@ -9,6 +9,7 @@ import * as Atom from "effect/reactivity/Atom"
 import { checkOptions } from "../internal/options.ts"
 import type { Page, Paging } from "../model/Table.ts"
 import * as Live from "../replicated/client/live/Live.ts"
+import { Reader } from "../replicated/client/live/readers.ts"
 import { liveQueries } from "../replicated/client/live/sources.ts"
 import { ReplicatedClient } from "../replicated/client/ReplicatedClient.ts"
 import { Display, type Update } from "./Display.ts"
@@ -51,7 +52,7 @@ class Shared extends Context.Service<Shared, { readonly display: Display; readon
   "@synod/synod/atom/Shared",
 ) {}
 
-const layerShared = Layer.effect(Shared, Effect.map(Scope.Scope, (scope) => ({ display: new Display(), scope })))
+const layerShared = Layer.effect(Shared, Effect.map(Scope.Scope, (scope) => ({ display: new Display(scope), scope })))
 
 type Runtime<R, E> = Atom.AtomRuntime<R | ReplicatedClient | Shared, E>
 
@@ -74,7 +75,7 @@ const follow = <A, E, R, LayerError>(
   const unmount = display.mount(atom(), latest, (result) => get.setSelf(result))
   const fiber = Stream.runForEach(stream, (value) => answer(AsyncResult.success(value))).pipe(
     Effect.catchCause((cause) => answer(AsyncResult.failureWithPrevious(cause, { previous: Option.some(latest) }))),
-    Effect.runForkWith(built.value),
+    Effect.runForkWith(Context.add(built.value, Reader, atom())),
   )
   get.addFinalizer(() => {
     fiber.interruptUnsafe()
@@ -124,8 +125,8 @@ export const make = <R, E>(layer: Layer.Layer<R | ReplicatedClient, E>): Atoms<R
       checkOptions("Atoms.call", options, { optimistic: "function" })
       const run = Effect.fnUntraced(function* (argument: Parameters<typeof call>[0]) {
         const [{ display, scope }, updates] = [yield* Shared, updatesOf(options, argument)]
-        const shown = Effect.tap(Effect.suspend(() => call(argument)), Live.caughtUp)
-        const whole = updates.length === 0 ? shown : display.during(updates, shown)
+        const own = Effect.suspend(() => call(argument))
+        const whole = updates.length === 0 ? Effect.tap(own, display.caughtUp) : display.during(updates, own)
         return yield* Fiber.join(yield* Effect.forkIn(whole, scope, { startImmediately: true }))
       })
       return runtime.fn(run)

@@ -37,7 +37,7 @@ import { Discovery, probe, probeAll, type Prober, type TransportTo } from "./Dis
 import { clientClosed } from "./errors.ts"
 import { balanced, indirect } from "./indirect.ts"
 import { Subscriptions } from "./live/Subscriptions.ts"
-import { answersTo, type Follow } from "./live/View.ts"
+import { answersTo, caughtUpAt, type Follow } from "./live/View.ts"
 import { RoutedQueries } from "./partitions/RoutedQueries.ts"
 import { type Connect, Router } from "./partitions/Router.ts"
 import { transportsTo } from "./partitions/transports.ts"
@@ -278,7 +278,7 @@ const requestsTo = (
     live: (procedure) => Stream.flattenIterable(all((follow) => follow([procedure]))),
     liveQueries: {
       all,
-      caughtUp: Effect.callback((resume) => Effect.sync(subscriptions().whenCurrent(() => resume(Effect.void)))),
+      caughtUp: Effect.suspend(() => caughtUpAt(subscriptions())),
       stall: stall.changes,
     },
     watch: (service, from, options) =>

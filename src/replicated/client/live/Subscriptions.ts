@@ -18,6 +18,7 @@ import { type Answer, InternalRequest, PendingRequest } from "../PendingRequest.
 import { Link } from "../Link.ts"
 import type { Route } from "../Route.ts"
 import type { LongWaits } from "../streams.ts"
+import type { IsAwaited } from "./readers.ts"
 
 /** How many parts of rounds a node may send ahead. */
 const partsAhead = 3
@@ -33,6 +34,8 @@ const stallMs = 2000
 
 /** Takes the answers to a query. All owners get theirs before any is woken. */
 export interface Owner {
+  /** See `readers.ts`. */
+  readonly reader: object | undefined
   readonly show: (exit: Exit) => void
   readonly wake: () => void
   readonly fail: (error: QueryError) => void
@@ -167,11 +170,16 @@ export class Subscriptions {
     this.proceed()
   }
 
+  /** The queries of some readers. */
+  queriesOf(isAwaited: IsAwaited): Iterable<Query> {
+    return this.all.values().filter(({ owner }) => isAwaited(owner.reader))
+  }
+
   /**
    * Calls back once these queries show all that was acknowledged by now, and their readers have had a turn. Returns a function
    * that gives up.
    */
-  whenCurrent(then: () => void, queries: Iterable<Query> = this.all): () => void {
+  whenCurrent(then: () => void, queries: Iterable<Query>): () => void {
     let cancelTurn = () => {}
     const resume = () => cancelTurn = this.after(1, then)
     const waiter = { barriers: ++this.barriers, queries: new Set(queries), resume }

@@ -3,11 +3,12 @@
  *
  * @module
  */
-import { Effect, type Stream } from "effect"
+import { Effect, Stream } from "effect"
 import type { Exit } from "../../wire/messages.ts"
 import type { Procedure } from "../calls.ts"
 import type { QueryError } from "../errors.ts"
 import { type OpenStream, streamOf } from "../streams.ts"
+import { IsAwaited, Reader } from "./readers.ts"
 import type { Owner, Query, Subscriptions } from "./Subscriptions.ts"
 
 /** A reader that leaves an answer unread for this long has it confirmed first. The next one may be on its way. */
@@ -26,10 +27,12 @@ class View implements OpenStream {
   private isOver = false
   private cancelAging: (() => void) | undefined
   private failure: QueryError | undefined
-  private reader: (() => void) | undefined
+  private onAnswer: (() => void) | undefined
   private readonly subscriptions: Subscriptions
+  private readonly reader: object | undefined
 
-  constructor(subscriptions: Subscriptions) {
+  constructor(subscriptions: Subscriptions, reader: object | undefined) {
+    this.reader = reader
     this.subscriptions = subscriptions
   }
 
@@ -52,7 +55,7 @@ class View implements OpenStream {
   fail(error: QueryError): void {
     this.failure = error
     this.end()
-    this.reader?.()
+    this.onAnswer?.()
   }
 
   end(): void {
@@ -66,7 +69,7 @@ class View implements OpenStream {
       this.exits.set(procedure, exit)
       this.isUnread = true
     }
-    return { show, wake: this.wake, fail: (error) => this.fail(error) }
+    return { reader: this.reader, show, wake: this.wake, fail: (error) => this.fail(error) }
   }
 
   private readonly confirm = Effect.callback<void>((resume) =>
@@ -77,21 +80,21 @@ class View implements OpenStream {
     this.cancelAging?.()
     this.cancelAging = undefined
     this.isOld = false
-    this.reader = () => {
+    this.onAnswer = () => {
       const exits = this.isUnread ? this.queries.flatMap(({ procedure }) => this.exits.get(procedure) ?? []) : undefined
       const isWhole = exits?.length === this.queries.length && !this.queries.some(({ isBehind }) => isBehind)
       const next = isWhole ? Effect.succeed([exits] as const) : this.failure && Effect.fail(this.failure)
       if (next === undefined) return
-      this.reader = undefined
+      this.onAnswer = undefined
       this.isUnread = false
       resume(next)
     }
-    this.reader()
-    return Effect.sync(() => this.reader = undefined)
+    this.onAnswer()
+    return Effect.sync(() => this.onAnswer = undefined)
   })
 
   private readonly wake = (): void => {
-    if (this.reader !== undefined) this.reader()
+    if (this.onAnswer !== undefined) this.onAnswer()
     else if (this.isUnread) this.cancelAging ??= this.subscriptions.after(maxUnreadMs, () => this.isOld = true)
   }
 }
@@ -102,4 +105,17 @@ export const answersTo = (
   subscriptions: Subscriptions,
   open: Set<OpenStream>,
 ): Stream.Stream<ReadonlyArray<Exit>, QueryError> =>
-  streamOf(open, () => new View(subscriptions), (view: View) => begin(view.follow))
+  Stream.unwrap(Effect.map(
+    Reader,
+    (reader) => streamOf(open, () => new View(subscriptions, reader), (view: View) => begin(view.follow)),
+  ))
+
+/** Waits until the open queries show all that was acknowledged before. */
+export const caughtUpAt = (subscriptions: Subscriptions): Effect.Effect<void> =>
+  Effect.flatMap(
+    IsAwaited,
+    (isAwaited) =>
+      Effect.callback((resume) =>
+        Effect.sync(subscriptions.whenCurrent(() => resume(Effect.void), subscriptions.queriesOf(isAwaited)))
+      ),
+  )

@@ -45,7 +45,7 @@ const withoutMigrations = (service: Compiled): Compiled =>
 abstract class Stepwise extends CommandEvaluator {
   /** The exit of the latest handler. */
   #exit: Exit | undefined
-  /** Those of the runs that have yet to begin in this batch. */
+  /** The overruns of the runs that have yet to begin in this batch. */
   #overruns: Choices["overruns"] = []
 
   /** Called before each call and after each batch, and with its execution after each call. */
