@@ -166,7 +166,7 @@ describe("the project of synod init", () => {
   })
 })
 
-it("on the oldest Node and Effect that it allows, a program of one's own serves workflows and a failing job", async () => {
+it("on the oldest Node and Effect that it allows, a user's program serves workflows and a failing job", async () => {
   const cwd = temporaryDirectory()
   const { engines, peerDependencies } = JSON.parse(readFileSync("package.json", "utf8"))
   const [node, effect] = [engines.node, peerDependencies.effect].map((range) => range.replace(/^>=| <.*/g, ""))

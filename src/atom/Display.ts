@@ -1,5 +1,5 @@
 /**
- * What the live atoms of one client show: the latest answers, with the optimistic updates of pending calls on top.
+ * Shows the latest answers in the live atoms of one client, with the optimistic updates of pending calls on top.
  *
  * An answer does not say which calls it includes. So while a call is under way, new answers are held back. Once they are known
  * to include it, they replace its updates in one step. A call that takes long holds back only the answers of its own atoms.

@@ -67,6 +67,6 @@ it.effect.each(
     ["many single sends", "the same bucket", singleSends, neighbour],
   ] as const,
 )(
-  "%s does not hold up a message from %s, and arrives in order",
+  "after %s, a message from %s is not held up, and all arrive in order",
   ([, , calls, good]) => Effect.map(shareBefore(calls, good), (share) => expect(share).toBeLessThan(1 / 3)),
 )

@@ -3,7 +3,7 @@
  *
  * - The run itself is in **quarantine**: its repeat dies at once, and so its caller or its row learns of the fault.
  * - Its actor is on **probation**: further runs of that procedure get only a short time.
- * - After an overrun of a second actor, the procedure is on probation for all actors that have not yet shown that it ends for
+ * - Once a second actor overruns, the procedure is on probation for all actors that have not yet shown that it ends for
  *   them. Calls, due rows and their retries count separately. Rows are spared if they differ from all culprits: see `Culprits.ts`.
  *
  * A probation ends by itself. For an actor and for retries, the next one lasts twice as long.
@@ -154,7 +154,7 @@ export class Overruns {
   private readonly ofActors = new Recent<Probation>(maxOverruns)
   /** Those among them whose stop has come late. */
   private readonly unstoppable = new Recent<true>(maxOverruns)
-  /** Each has the culprit of its latest overrun. */
+  /** Each probation also names the culprit of the latest overrun in its group. */
   private readonly ofGroups = new Map<string, Probation & { readonly culprit: string }>()
   private readonly culprits: Culprits
   /** For the runs that were stopped lately, the time that the heap allows. */

@@ -55,7 +55,7 @@ const searchMs = 300
 /** The least time that quick work gets after a slow run. */
 export const settlingMsAfter = (runMs: number): number => runMs < deposingMs ? 0 : searchMs
 
-/** For so long after an ordinary call, more are expected. */
+/** More calls are expected for this long after an ordinary one. */
 const callersMs = 1000
 
 /** The longest that a class gives way to others after a slow run. */
@@ -146,7 +146,7 @@ export class Turns {
   private longest = { ms: 0, untilMs: -Infinity }
   /** The time that the log needs for a small batch. It falls at once, and rises slowly. */
   private usualLogMs = Infinity
-  /** Whether the latest full slice of due rows has taken it much longer. */
+  /** Whether the log was much slower than usual for the latest full slice of due rows. */
   private wasLogDelayed = false
   /** When a call last ran that was not itself adding due rows in bulk. */
   private ordinaryCallMs = -Infinity

@@ -53,7 +53,7 @@ const slowLength = 2 ** 19
 /** The slices of calls and of due rows together. */
 const wholeBatchMs = 2 * batchSliceMs
 
-/** A call that adds so many rows to the due tables of its service does so in bulk. */
+/** A call is ordinary if it adds fewer rows than this to the due tables of its service. */
 const bulkRows = 32
 
 /** A client may send the same call again under another number. */
@@ -68,11 +68,7 @@ export class Slice implements Pace {
   private readonly cut = new Set<ServiceInstance>()
   private readonly usedMs = { calls: 0, due: 0 }
   private readonly dueRuns = { light: 0, heavy: 0 }
-  /**
-   * Whether light rows may use the time that calls leave. A burst that ends within its batch is never stored, which saves the
-   * other nodes half of their work.
-   */
-  private readonly isLong: boolean
+  private readonly expectsCalls: boolean
   private hasOrdinaryCall = false
   /** The size of the due tables before the call that is running, until an ordinary call is found. */
   private rowsBefore = 0
@@ -93,7 +89,7 @@ export class Slice implements Pace {
     this.with = dependencies
     this.plan = plan
     this.draft = draft
-    this.isLong = !dependencies.turns.expectsCalls
+    this.expectsCalls = dependencies.turns.expectsCalls
     this.beganMs = this.lapMs = dependencies.turns.nowMs()
   }
 
@@ -116,7 +112,7 @@ export class Slice implements Pace {
   get isFullOfRows(): boolean {
     const { dueRuns, usedMs: { calls, due } } = this
     if (dueRuns.heavy > dueRuns.light) return due >= sliceMs
-    return due >= batchSliceMs && (!this.isLong || this.hasOrdinaryCall || calls + due >= wholeBatchMs)
+    return due >= batchSliceMs && (!this.isLong || calls + due >= wholeBatchMs)
   }
 
   order(services: ReadonlyArray<ServiceInstance>): ReadonlyArray<ServiceInstance> {
@@ -232,11 +228,19 @@ export class Slice implements Pace {
     return undefined
   }
 
+  /**
+   * Whether light rows may use the time that calls leave. A burst that ends within its batch is never stored, which saves the
+   * other nodes half of their work.
+   */
+  private get isLong(): boolean {
+    return !this.expectsCalls && !this.hasOrdinaryCall
+  }
+
   /** Calls without a time limit are sure to be quick. Their batch is nearly done after a slice, and a second one would cost more. */
   private isFullOfCalls({ limitMs }: Runnable): boolean {
     const { calls, due } = this.usedMs
     if (limitMs === Infinity) return calls >= wholeBatchMs
-    return calls >= batchSliceMs || (this.isLong && !this.hasOrdinaryCall && calls + due >= wholeBatchMs)
+    return calls >= batchSliceMs || (this.isLong && calls + due >= wholeBatchMs)
   }
 
   private get mayRunRows(): boolean {
