@@ -35,6 +35,18 @@ const ofChildren = (json: Schema.JsonArray | Schema.JsonObject): number => {
   return length
 }
 
+/** How many numbers a value has for which the estimate is 5. The JSON of each, with a comma, may take only 4 bytes. */
+const longNumbersIn = (json: Schema.Json | undefined): number =>
+  typeof json === "object" && json !== null
+    ? Object.values(json).reduce((sum: number, child) => sum + longNumbersIn(child), 0)
+    : Number(typeof json === "number" && of(json) > 1)
+
+/** Whether the JSON of a value is sure to have more bytes than this. */
+export const exceeds = (json: Schema.Json, bytes: number): boolean => {
+  const excess = of(json) - bytes
+  return excess > bytes / 4 || (excess > 0 && excess > longNumbersIn(json))
+}
+
 /** The estimated length of several values together. */
 export const ofAll = (all: ReadonlyArray<Schema.Json>): number => {
   let length = 0

@@ -61,3 +61,14 @@ it("takes as many values as fit, and at least one", () => {
   const fitting = (lengths: ReadonlyArray<number>) => JsonLength.fitting(lengths, (length) => length, 10)
   expect([[], [4, 6], [4, 6, 1], [11], [11, 1], [1, 11]].map(fitting)).toEqual([0, 2, 2, 1, 1, 1])
 })
+
+it("a value never counts as exceeding its own bytes", () => {
+  const nested = values.flatMap((value) => [value, { k: value }, Array.from({ length: 90 }, () => value)])
+  for (const value of [...nested, nested]) {
+    expect(JsonLength.exceeds(value, bytesOf(value)), JSON.stringify(value)).toBe(false)
+  }
+})
+
+it("a text exceeds a limit as soon as it is longer, even beside a few numbers", () => {
+  expect(JsonLength.exceeds({ text: "x".repeat(1001), numbers: [0.1, 0.2] }, 1000)).toBe(true)
+})

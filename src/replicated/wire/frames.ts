@@ -98,7 +98,7 @@ export const decodeResponses = (text: string): ReadonlyArray<messages.Response> 
 export const decodeWelcome = (text: string): typeof Welcome.Type | string => decodeBy(welcome, text)
 
 /** Whether the JSON of a value is sure to exceed `maxAnswerBytes`. Making it could take seconds, or fail. */
-export const isFarTooLong = (json: Schema.Json): boolean => JsonLength.of(json) > 1.25 * maxAnswerBytes
+export const isFarTooLong = (json: Schema.Json): boolean => JsonLength.exceeds(json, maxAnswerBytes)
 
 let placeholders = 0
 
