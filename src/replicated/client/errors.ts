@@ -30,6 +30,7 @@ export class Unavailable extends Schema.TaggedError<Unavailable>()("Unavailable"
    * The kind of that refusal.
    *
    * - "NoRoom": the call would add to a backlog that is full. Let it drain first.
+   * - "NoTime": its handler was stopped early, because that procedure has just run endlessly for other actors. Try again in a minute.
    * - "CallerChanged": its key was used before a deploy changed the fields of callers, perhaps by this caller.
    */
   code: Schema.optionalKey(RefusalCode),

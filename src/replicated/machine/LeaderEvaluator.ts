@@ -20,7 +20,7 @@ import type { MachineState } from "./MachineState.ts"
 import { type Obstacle, refusalFor } from "./Obstacle.ts"
 import { effectsOf } from "./partitions/effects.ts"
 import type { Ownership } from "./partitions/Ownership.ts"
-import { Overrun } from "./Runnable.ts"
+import { CutShort, Overrun } from "./Runnable.ts"
 import type { ServiceInstance, ServiceResult } from "./ServiceInstance.ts"
 import type { ServiceRecord } from "./ServiceRecord.ts"
 import type { KeptAnswer } from "./Sessions.ts"
@@ -130,6 +130,7 @@ export class LeaderEvaluator extends Evaluator {
     this.changes = []
     this.answerLength = 0
     const overrun = this.policy.overrunOf(run)
+    if (overrun instanceof CutShort && run.reason._tag === "Call") this.refuse(run, overrun)
     return overrun === undefined ? frame : { ...frame, overrun }
   }
 
@@ -169,6 +170,12 @@ export class LeaderEvaluator extends Evaluator {
     this.commit(Array.from(planned.success.states, ([service, state]) => ({ service, state, published: [] })))
     for (const answer of planned.success.remembered) this.write({ _tag: "Remembered", ...answer })
     return kept
+  }
+
+  /** An obstacle is not logged, but this run may be endless too. */
+  private refuse({ where }: Run, defect: CutShort): void {
+    this.surroundings.onDefect(where, defect)
+    this.surroundings.obstacles.met = defect.obstacle
   }
 
   private followOwnership(): void {

@@ -1,6 +1,6 @@
 /**
  * What keeps a node from running a handler: its version does not fit the stored data, its partition does not own them, or
- * the handler finds no room.
+ * the handler finds no room or time.
  *
  * @module
  */

@@ -7,6 +7,7 @@ import type { Schema } from "effect"
 import type { ActorKey } from "../../model/ActorKey.ts"
 import { ofText } from "../../model/hash.ts"
 import { partAt } from "../../model/storable/Storable.ts"
+import type { Obstacle } from "./Obstacle.ts"
 import type { Procedure } from "./Procedure.ts"
 import type { Allowance } from "./Service.ts"
 
@@ -83,5 +84,12 @@ export class Overrun extends Error {
     this.hadFullLimit = hadFullLimit
     // The stack would show only the scheduler.
     this.stack = String(this)
+  }
+}
+
+/** The run was stopped early because others have overrun. It may have no fault of its own, so a call or a read is only refused. */
+export class CutShort extends Overrun {
+  get obstacle(): Obstacle {
+    return { why: this.message, isLasting: true, code: "NoTime" }
   }
 }

@@ -9,7 +9,7 @@ import { finishPromises, withPromises } from "../../internal/time/microtasks.ts"
 import * as JsonLength from "../../model/JsonLength.ts"
 import type { Obstacle } from "../machine/Obstacle.ts"
 import { type Reads, ReadSet } from "../machine/ReadSet.ts"
-import { ofRead, type Overrun, type Runnable } from "../machine/Runnable.ts"
+import { CutShort, ofRead, type Overrun, type Runnable } from "../machine/Runnable.ts"
 import type { ServiceInstance } from "../machine/ServiceInstance.ts"
 import type { Timestamp } from "../machine/Timestamp.ts"
 import type { Lock } from "../machine/transactions/locks.ts"
@@ -22,7 +22,9 @@ import { Backlog, type Item } from "./turns/Backlog.ts"
 import { lightMs, slowMs } from "./turns/Costs.ts"
 import type { LateStops } from "./turns/LateStops.ts"
 import type { LongReads } from "./turns/LongReads.ts"
-import { culpritOf, defectAfter, FatalOverrun, lateMs } from "./turns/Overruns.ts"
+import { culpritOf } from "./turns/names.ts"
+import { FatalOverrun } from "./turns/defects.ts"
+import { lateMs } from "./turns/times.ts"
 import { shortTryMs } from "./turns/ShortTries.ts"
 import { sliceMs } from "./turns/Turns.ts"
 
@@ -303,7 +305,7 @@ export class Queries {
 
   private read(query: Query, awaited: Queued["awaited"]): Reading {
     const defect = this.with.turns.overruns.defectOf(query, nameOf)
-    if (defect !== undefined) return died(defect.message)
+    if (defect !== undefined) return stoppedBy(defect)
     const { machine, momentOf, seed } = this.with
     const { accepted: { located, payload }, provided, request } = query
     const refusal = machine.ownership?.obstacleTo(located.service.service, located.procedure, request)
@@ -330,11 +332,12 @@ export class Queries {
     return { exit, hasToldTime, obstacle, locks, basis }
   }
 
-  private stopped(job: Job, allowedMs: number, defect = defectAfter(allowedMs, job.runnable)): Reading {
+  private stopped(job: Job, allowedMs: number, ofMemory?: Overrun): Reading {
     const { runnable } = job
     const { longReads, turns: { overruns } } = this.with
+    const defect = ofMemory ?? overruns.defectAfter(allowedMs, runnable)
     const culprit = defect.hadFullLimit ? culpritOf(runnable) : undefined
-    if (culprit !== undefined) overruns.add(runnable, culprit)
+    if (culprit !== undefined) overruns.probations.add(runnable, culprit)
     const isFatal = defect instanceof FatalOverrun
     longReads.ended(runnable, allowedMs, culprit === undefined ? undefined : { culprit, isFatal })
     return this.blame(job, defect)
@@ -345,7 +348,7 @@ export class Queries {
     const { machine, turns: { overruns } } = this.with
     overruns.quarantine(nameOf(query), defect)
     machine.surroundings.onDefect(runnable.procedure, defect)
-    return died(defect.message)
+    return stoppedBy(defect)
   }
 }
 
@@ -366,3 +369,6 @@ const died = (defect: string): Reading => ({
 })
 
 const refused = (obstacle: Obstacle): Reading => ({ ...died(obstacle.why), obstacle })
+
+const stoppedBy = (defect: Overrun): Reading =>
+  defect instanceof CutShort ? refused(defect.obstacle) : died(defect.message)

@@ -19,7 +19,7 @@ import type { Identification } from "./cluster.ts"
 import type { Core } from "./core.ts"
 import { maxCallsPerActor, maxOpenRequests } from "./limits.ts"
 import { Backlog, type Item } from "./turns/Backlog.ts"
-import { nameOfCall } from "./turns/Overruns.ts"
+import { nameOfCall } from "./turns/names.ts"
 import type { Turns } from "./turns/Turns.ts"
 
 /** The outcome of a request whose batch is not known to be decided. It reveals nothing that a handler has computed. */

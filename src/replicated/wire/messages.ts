@@ -184,7 +184,7 @@ export const Leads = Message.make("Leads", { id: Count, leader: NodeId })
 export type Leads = typeof Leads.Type
 
 /** The refusals that programs can tell apart. The error `Unavailable` of a client describes each. */
-export const RefusalCode = Schema.Literals(["NoRoom", "CallerChanged"])
+export const RefusalCode = Schema.Literals(["NoRoom", "NoTime", "CallerChanged"])
 export type RefusalCode = typeof RefusalCode.Type
 
 /** The code of a refusal that only the client itself sees: the session of a call keeps too many answers. */

@@ -1,6 +1,8 @@
 import { expect, it } from "@effect/vitest"
 import { Costs } from "../../../src/replicated/replica/turns/Costs.ts"
-import { culpritOf, overrun, Overruns } from "../../../src/replicated/replica/turns/Overruns.ts"
+import { culpritOf } from "../../../src/replicated/replica/turns/names.ts"
+import { overrun } from "../../../src/replicated/replica/turns/defects.ts"
+import { Overruns } from "../../../src/replicated/replica/turns/Overruns.ts"
 
 const run = (actor: string, procedure = "Room.Post") => ({ procedure, actor, limitMs: 5000 })
 
@@ -12,11 +14,11 @@ const setUp = () => {
 it("one overrun shortens only the runs of that procedure for that actor, and each further one for twice as long", () => {
   const { clock, overruns } = setUp()
   const allowed = () => [run("ann"), run("bob"), run("ann", "Room.Join")].map((one) => overruns.allowedMs(one))
-  overruns.add({ procedure: "Room.Post" }, "ann")
+  overruns.probations.add({ procedure: "Room.Post" }, "ann")
   expect(allowed()).toEqual([50, 5000, 5000])
   clock.nowMs = 300_000
   expect(allowed()).toEqual([5000, 5000, 5000])
-  overruns.add({ procedure: "Room.Post" }, "ann")
+  overruns.probations.add({ procedure: "Room.Post" }, "ann")
   clock.nowMs += 599_999
   expect(allowed()).toEqual([50, 5000, 5000])
 })
@@ -25,7 +27,7 @@ it("after two overruns, only actors for which the procedure has ended keep its t
   const { costs, overruns } = setUp()
   costs.note(run("known"), 90, true)
   costs.note(run("stopped"), 250, false)
-  for (const actor of ["ann", "bob"]) overruns.add({ procedure: "Room.Post" }, actor)
+  for (const actor of ["ann", "bob"]) overruns.probations.add({ procedure: "Room.Post" }, actor)
   expect(["known", "stopped", "new"].map((actor) => overruns.allowedMs(run(actor)))).toEqual([5000, 250, 250])
   expect(overruns.allowedMs({ ...run("ann"), allowance: "full" })).toBe(5000)
 })
@@ -36,14 +38,14 @@ it("overruns of messages do not shorten calls, and those of their retries shorte
   const row = { ...call, isDue: true }
   const retry = { ...row, isRetry: true }
   const allowed = () => [call, row, retry].map((one) => overruns.allowedMs(one))
-  for (const actor of ["ann", "bob"]) overruns.add(row, actor)
+  for (const actor of ["ann", "bob"]) overruns.probations.add(row, actor)
   expect(allowed()).toEqual([5000, 250, 250])
   for (const [actor, minutes] of Object.entries({ cy: 1, dee: 5, eve: 10 })) {
     clock.nowMs += minutes * 60_000 - 1
     expect(overruns.allowedMs(retry)).toBe(250)
     clock.nowMs++
     expect(allowed()).toEqual([5000, 5000, 5000])
-    overruns.add(retry, actor)
+    overruns.probations.add(retry, actor)
     expect(allowed()).toEqual([5000, 5000, 250])
   }
 })
@@ -52,7 +54,7 @@ it("one actor that overruns again and again shortens nobody else's runs", () => 
   const { clock, overruns } = setUp()
   for (const minutes of [0, 5, 10]) {
     clock.nowMs += minutes * 60_000
-    overruns.add(run("ann"), "ann")
+    overruns.probations.add(run("ann"), "ann")
     expect(overruns.allowedMs(run("new"))).toBe(5000)
   }
 })
@@ -62,7 +64,7 @@ it("after two overruns, a new actor still gets twice the time that others have n
   const row = { ...run("new"), isDue: true }
   costs.note(run("known"), 400, true)
   costs.note(run("stopped"), 2000, false)
-  for (const actor of ["ann", "bob"]) overruns.add(row, actor)
+  for (const actor of ["ann", "bob"]) overruns.probations.add(row, actor)
   expect([row, { ...row, isRetry: true }].map((one) => overruns.allowedMs(one))).toEqual([800, 250])
 })
 
@@ -70,19 +72,19 @@ it("a burst of endless rows shortens no later row, until one of those overruns t
   const { clock, overruns } = setUp()
   const dueAt = (cohort: number) => ({ ...run("new"), isDue: true, cohort })
   const allowed = (...times: Array<number>) => times.map((ms) => overruns.allowedMs(dueAt(ms)))
-  for (const actor of ["ann", "bob"]) overruns.add(dueAt(0), actor)
+  for (const actor of ["ann", "bob"]) overruns.probations.add(dueAt(0), actor)
   clock.nowMs = 20_000
   expect(allowed(100, 20_000)).toEqual([250, 5000])
-  overruns.add(dueAt(20_000), "cy")
+  overruns.probations.add(dueAt(20_000), "cy")
   expect(allowed(100, 70_000)).toEqual([250, 250])
   clock.nowMs = 600_000
-  overruns.add(dueAt(600_000), "dee")
+  overruns.probations.add(dueAt(600_000), "dee")
   expect(allowed(600_100, 620_000)).toEqual([250, 5000])
 })
 
 it("the overrun of a service counts against the payload, and not against the client", () => {
   const { overruns } = setUp()
-  overruns.add({ procedure: "Room.Post" }, culpritOf({ ...run("client"), payload: "endless" }))
+  overruns.probations.add({ procedure: "Room.Post" }, culpritOf({ ...run("client"), payload: "endless" }))
   expect(["endless", "fine"].map((payload) => overruns.allowedMs({ ...run("client"), payload }))).toEqual([50, 5000])
 })
 

@@ -63,9 +63,9 @@ it("several light runs in one turn do not wait for a crowd of heavy ones", () =>
 it("endless messages put other senders on probation only once they have come from two", () => {
   const { overruns } = new Turns({ nowMs: () => 0, after: () => () => {} })
   const from = (sender: string) => ({ procedure: "Run", actor: "new", sender, isDue: true, limitMs: 5000 }) as const
-  for (const culprit of "ab") overruns.add(from("bad"), culprit)
+  for (const culprit of "ab") overruns.probations.add(from("bad"), culprit)
   expect([overruns.allowedMs(from("bad")), overruns.allowedMs(from("good"))]).toEqual([250, 5000])
-  overruns.add(from("worse"), "c")
+  overruns.probations.add(from("worse"), "c")
   expect(overruns.allowedMs(from("good"))).toBe(250)
 })
 

@@ -121,6 +121,20 @@ it.effect.each(
 )
 
 it.effect.each(["Grind", "Weigh"] as const)(
+  "a slow %s that is cut short after two other actors have overrun is refused, and succeeds a minute later",
+  (procedure) =>
+    Effect.gen(function* () {
+      const at = yield* Mill.client
+      for (const key of ["bad", "worse"]) yield* Effect.exit(at(key)[procedure]({ ms: -1 }))
+      const slow = at("bystander")[procedure]({ ms: 600 })
+      expect(yield* Effect.flip(slow)).toMatchObject({ _tag: "Unavailable", code: "NoTime", isRefused: true })
+      expect(Exit.hasDies(yield* Effect.exit(at("bad")[procedure]({ ms: -2 })))).toBe(true)
+      yield* Effect.sleep("61 seconds")
+      expect(yield* slow).toBe(procedure === "Grind" ? 1 : 0)
+    }).pipe(onCluster),
+)
+
+it.effect.each(["Grind", "Weigh"] as const)(
   "an endless %s that is called again and again costs its time limit once",
   (procedure) =>
     Effect.gen(function* () {

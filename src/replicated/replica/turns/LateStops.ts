@@ -13,7 +13,9 @@ import type { Overrun, Runnable } from "../../machine/Runnable.ts"
 import type { Core } from "../core.ts"
 import { maxOverruns } from "../limits.ts"
 import { sendNotice } from "./notices.ts"
-import { culpritOf, lateMs, nativeOverrun, reportOf, shortMs } from "./Overruns.ts"
+import { culpritOf, reportOf } from "./names.ts"
+import { lateMs, shortMs } from "./times.ts"
+import { nativeOverrun } from "./defects.ts"
 
 /** The next leader may be within the same run, so a notice is tried for that long, and this much longer. */
 const marginMs = 3000
@@ -67,7 +69,7 @@ export class LateStops {
   private learn({ run }: Notice): void {
     const { costs, overruns } = this.with.turns
     // Several nodes may report the same run.
-    if (run.culprit !== undefined && !overruns.noteUnstoppable(run.procedure, run.culprit)) return
+    if (run.culprit !== undefined && !overruns.probations.noteUnstoppable(run.procedure, run.culprit)) return
     this.with.turns.hear(run)
     costs.noteStop(run.procedure, "late")
   }

@@ -18,7 +18,8 @@ import type { Runnable } from "../../machine/Runnable.ts"
 import type { LongRun } from "../../machine/WriteSet.ts"
 import type { Core } from "../core.ts"
 import { sendNotice } from "./notices.ts"
-import { briefMs, reportOf } from "./Overruns.ts"
+import { briefMs } from "./times.ts"
+import { reportOf } from "./names.ts"
 import { settlingMsAfter } from "./Turns.ts"
 
 /** Without a notice, a read gets twice its usual time, within these bounds. A client waits longer than that for a silent node. */

@@ -15,7 +15,7 @@ import * as JsonLength from "../../../model/JsonLength.ts"
 import { partAt } from "../../../model/storable/Storable.ts"
 import type { Procedure } from "../../machine/Procedure.ts"
 import { slowMs } from "./Costs.ts"
-import { briefMs } from "./Overruns.ts"
+import { briefMs } from "./times.ts"
 import { shortTryMs } from "./ShortTries.ts"
 
 /** A check gets this part of its procedure's time limit, and at least a second. */

@@ -18,7 +18,8 @@ import { Costs, type Named, slowMs } from "./Costs.ts"
 import { Crashes, type CrashNotes } from "./Crashes.ts"
 import { FairQueue } from "./FairQueue.ts"
 import { FutileRuns } from "./FutileRuns.ts"
-import { briefMs, Overruns } from "./Overruns.ts"
+import { briefMs } from "./times.ts"
+import { Overruns } from "./Overruns.ts"
 import { ShortTries, shortTryMs } from "./ShortTries.ts"
 import { SlowLanes } from "./SlowLanes.ts"
 
@@ -280,7 +281,7 @@ export class Turns {
   hear(run: LongRun): void {
     this.ran(run, run.ms, hasEnded(run))
     if (run.nextTryMs !== undefined) this.overruns.limitNextTry(run, run.nextTryMs)
-    if (run.culprit !== undefined) this.overruns.add(run, run.culprit)
+    if (run.culprit !== undefined) this.overruns.probations.add(run, run.culprit)
     if (run.skipped !== undefined) this.futileRuns.note(run.skipped)
     if (run.ms >= deposingMs) this.wait(this.accounts.due, 2 * maxGivingWayMs)
   }

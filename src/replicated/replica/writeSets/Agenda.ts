@@ -20,7 +20,7 @@ import { type Runnable, shortened } from "../../machine/Runnable.ts"
 import type { ServiceInstance } from "../../machine/ServiceInstance.ts"
 import { Backlog } from "../turns/Backlog.ts"
 import { lightMs } from "../turns/Costs.ts"
-import { nameOfRun } from "../turns/Overruns.ts"
+import { nameOfRun } from "../turns/names.ts"
 import type { Ticket, Turns } from "../turns/Turns.ts"
 import { SkippedRows } from "./SkippedRows.ts"
 

@@ -23,7 +23,7 @@ import { outcomeOf, type RequestQueue, type Unanswered, unavailable, unknown } f
 import { lightMs } from "../turns/Costs.ts"
 import type { LateStops } from "../turns/LateStops.ts"
 import type { LongReads } from "../turns/LongReads.ts"
-import { nameOfRun, reportOf } from "../turns/Overruns.ts"
+import { nameOfRun, reportOf } from "../turns/names.ts"
 import { batchSliceMs, restMs, sliceMs } from "../turns/Turns.ts"
 import { Agendas, type AwaitedUntil } from "./Agendas.ts"
 import { HeldAnswers, type Proposal } from "./HeldAnswers.ts"

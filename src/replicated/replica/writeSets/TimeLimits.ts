@@ -23,16 +23,9 @@ import { contain } from "../Defects.ts"
 import { maxOverruns } from "../limits.ts"
 import { slowMs } from "../turns/Costs.ts"
 import type { LateStops } from "../turns/LateStops.ts"
-import {
-  briefMs,
-  culpritOf,
-  defectAfter,
-  FatalOverrun,
-  lateMs,
-  nameOfRun,
-  overrun,
-  reportOf,
-} from "../turns/Overruns.ts"
+import { briefMs, lateMs } from "../turns/times.ts"
+import { culpritOf, nameOfRun, reportOf } from "../turns/names.ts"
+import { FatalOverrun, overrun } from "../turns/defects.ts"
 import { shortTryMs } from "../turns/ShortTries.ts"
 import { sliceMs } from "../turns/Turns.ts"
 import type { Plan, Slice, Timed } from "./Slice.ts"
@@ -216,8 +209,8 @@ export class TimeLimits {
     // A first stop may be the fault of a busy machine.
     const isAtFault = ms >= nearly * allowedMs && (isAlone || allowedMs < runnable.limitMs)
     if (isAtFault && !this.excuses(last.run, elapsedMs - limitMs)) {
-      const defect = defectAfter(allowedMs, { ...runnable, limitMs: Math.min(runnable.limitMs, unlimitedHoldMs) })
-      return this.overran(last, allowedMs, defect)
+      const limited = { ...runnable, limitMs: Math.min(runnable.limitMs, unlimitedHoldMs) }
+      return this.overran(last, allowedMs, this.with.turns.overruns.defectAfter(allowedMs, limited))
     }
     if (canWait && !isAlone && this.with.turns.isSlow(runnable)) return tryAgain
     if (canWait && ms >= longMs && !this.holdsLog) return tryAgain
@@ -242,7 +235,7 @@ export class TimeLimits {
   private overran({ run, runnable }: Timed, allowedMs: number, defect: Overrun): Spoiled {
     if (defect.hadFullLimit) {
       const culprit = culpritOf(runnable)
-      this.with.turns.overruns.add(runnable, culprit)
+      this.with.turns.overruns.probations.add(runnable, culprit)
       this.longRun = {
         ...reportOf(runnable, allowedMs, culprit),
         ...defect instanceof FatalOverrun && { isFatal: true },

@@ -1,0 +1,14 @@
+/**
+ * The time limits that a run may get in place of its own.
+ *
+ * @module
+ */
+
+/** The longest run after which a leader is still sure to lead. It is half an election timeout. */
+export const briefMs = 250
+
+/** If a stop comes this late, the whole process may have been paused. */
+export const lateMs = 250
+
+/** The time limit of an actor on probation. */
+export const shortMs = 50
