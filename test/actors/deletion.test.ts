@@ -40,6 +40,7 @@ class Leader extends LeaderEvaluator {
       takes: () => true,
       resumes: () => true,
       resumesRow: () => false,
+      sweepsAgain: () => false,
       freeRows: () => false,
       maxRows: () => Infinity,
       finish: () => {},

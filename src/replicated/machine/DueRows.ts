@@ -153,10 +153,13 @@ export class DueRow {
 export const Skipped = Schema.Struct({ untilMs: Schema.Natural, after: Schema.Record(Schema.String, Cursor) })
 export type Skipped = typeof Skipped.Type
 
+type First = { [Index in DueIndex]?: DueRow }
+
 /** The due rows of a running service. A row whose handler dies is skipped for a while, so that it holds up no others. */
 export class DueRows {
   skipped: Skipped | undefined
-  private first: { [Index in DueIndex]?: DueRow } = {}
+  /** `undefined` if it must be looked up again. */
+  private knownFirst: First | undefined
   private state: unknown
   readonly tables: ReadonlyArray<DueTable>
 
@@ -183,22 +186,23 @@ export class DueRows {
     return size
   }
 
-  /** Takes a new state. It costs O(log n) per table if one of them has changed. */
+  /** Takes a new state. If a table has changed, the next look at the first row costs O(log n) per table. */
   follow(state: unknown): void {
     const last = this.state
     this.state = state
-    for (const { path } of this.tables) if (partAt(state, path) !== partAt(last, path)) return this.find()
+    for (const { path } of this.tables) if (partAt(state, path) !== partAt(last, path)) this.knownFirst = undefined
   }
 
-  /** The row that is most overdue, if any. Skipped rows have their next turn only when no other row is due. */
+  /** The row that is most overdue, if any. */
   firstAt(timestamp: Timestamp): DueRow | undefined {
-    const { due, dueDate } = this.first
-    const [byTimeMs, byDateMs] = [due?.atMs ?? Infinity, timeOf(dueDate?.atMs ?? Infinity, timestamp)]
-    if (Math.min(byTimeMs, byDateMs) <= timestamp.nowMs) return byTimeMs <= byDateMs ? due : dueDate
-    if (this.skipped === undefined || this.skipped.untilMs > timestamp.nowMs) return undefined
-    this.skipped = undefined
-    this.find()
-    return this.firstAt(timestamp)
+    this.endSkipping(timestamp)
+    return this.mostOverdueAt(timestamp)
+  }
+
+  /** Gives skipped rows their next turn, if it is time for that, and no other row is due. */
+  endSkipping(timestamp: Timestamp): void {
+    if (this.skipped === undefined || this.skipped.untilMs > timestamp.nowMs) return
+    if (this.mostOverdueAt(timestamp) === undefined) this.skipped = this.knownFirst = undefined
   }
 
   /** The present rows of a table; `undefined` if the state has no such table now. */
@@ -236,11 +240,22 @@ export class DueRows {
     row.isSkipped = true
     if (last !== undefined && isAfter(last, row.position)) return
     this.skipped = { untilMs, after: { ...after, [name]: row.position } }
-    this.find()
+    this.knownFirst = undefined
   }
 
-  private find(): void {
-    this.first = {}
+  private mostOverdueAt(timestamp: Timestamp): DueRow | undefined {
+    const { due, dueDate } = this.first
+    const [byTimeMs, byDateMs] = [due?.atMs ?? Infinity, timeOf(dueDate?.atMs ?? Infinity, timestamp)]
+    if (Math.min(byTimeMs, byDateMs) > timestamp.nowMs) return undefined
+    return byTimeMs <= byDateMs ? due : dueDate
+  }
+
+  private get first(): First {
+    return this.knownFirst ??= this.findFirst()
+  }
+
+  private findFirst(): First {
+    const first: First = {}
     for (const table of this.tables) {
       const rows = this.rowsOf(table)
       if (rows === undefined) continue
@@ -248,8 +263,9 @@ export class DueRows {
         const head = firstIn(rows, index, this.skipped?.after[skippedName(table, index)])
         if (head === undefined) continue
         const row = new DueRow(table, index, head)
-        if (row.atMs < (this.first[index]?.atMs ?? Infinity)) this.first[index] = row
+        if (row.atMs < (first[index]?.atMs ?? Infinity)) first[index] = row
       }
     }
+    return first
   }
 }

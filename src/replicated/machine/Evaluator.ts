@@ -111,7 +111,9 @@ export interface Pace {
   resumesRow(service: ServiceInstance, row: DueRow): boolean
   /** Called when locks were freed. Returns whether any due row has waited for them. */
   freeRows(): boolean
-  /** Called after the last one, before the write set is made. */
+  /** Whether the rows that the last call has made due may run in its own batch. */
+  sweepsAgain(): boolean
+  /** Called after the last run, before the write set is made. */
   finish(): void
 }
 
@@ -177,6 +179,7 @@ export abstract class Evaluator extends MachineState {
       answers.push(this.answer(entry, head.seed))
       scheduler.wake()
     }
+    if (pace?.sweepsAgain() === true) this.sweep()
     pace?.finish()
     const { clients, ordinal, published } = this
     this.pace = undefined
@@ -369,8 +372,8 @@ export abstract class Evaluator extends MachineState {
 
   private runDue(service: ServiceInstance, seed: number): void {
     const { pace, runningDue } = this
-    const isDue = service.dueWork.nextMs(this) <= this.nowMs || pace?.hasRows(service) === true
-    if (!isDue || runningDue.has(service)) return
+    if (runningDue.has(service)) return
+    if (service.dueWork.nextMs(this) > this.nowMs && pace?.hasRows(service) !== true) return
     const isNested = runningDue.size > 0
     this.runRows(service, seed, pace && (() => pace.nextRow(service, isNested)))
   }

@@ -30,7 +30,7 @@ export interface Choices {
   /** The order of the services in each sweep for due work. */
   readonly orders: Array<ReadonlyArray<string>>
   readonly rows: Array<ChosenRow>
-  /** Each time that locks were freed: whether due rows went on. */
+  /** Each time that locks were freed, and after the last entry: whether due rows went on. */
   readonly wentOn: Array<boolean>
   /** For each run, its defect if the leader had stopped an earlier try. */
   readonly overruns: Array<Overrun | undefined>
@@ -76,6 +76,7 @@ export const recording = (pace: Pace, choices: Choices): Pace => {
     resumes: () => pace.resumes() && ++choices.resumed > 0,
     resumesRow: (service, row) => noted(pace.resumesRow(service, row)),
     freeRows: () => noted(pace.freeRows()),
+    sweepsAgain: () => noted(pace.sweepsAgain()),
     maxRows: (service) => pace.maxRows(service),
     finish: () => pace.finish(),
     begin: (run) => {
@@ -109,6 +110,7 @@ export const following = (choices: Choices, machine: MachineState): Pace => {
     resumes: () => done.resumed++ < choices.resumed,
     resumesRow: goesOn,
     freeRows: goesOn,
+    sweepsAgain: goesOn,
     maxRows: () => Infinity,
     begin: () => void done.runs++,
     finish: () => {},

@@ -8,6 +8,7 @@ import { NodeId } from "../../../src/model/NodeId.ts"
 import { Link } from "../../../src/network/mod.ts"
 import { make } from "../../../src/replicated/client/ReplicatedClient.ts"
 import { Overruns } from "../../../src/replicated/replica/turns/Overruns.ts"
+import { Leader } from "../../../src/replicated/replica/writeSets/Leader.ts"
 import * as Site from "../../../src/testing/cluster/Site.ts"
 import { startFreeRun } from "../../../src/testing/simulation/Run.ts"
 
@@ -117,6 +118,20 @@ it.effect.each(
         (_, n) => at(actors === "one" ? "bad" : `bad ${n}`)[procedure]({ ms }),
       )
       expect(Math.max(...yield* waitsBeside(Effect.all(burst, { concurrency: count }), 15))).toBeLessThan(ms + 100)
+    }).pipe(onCluster),
+)
+
+it.effect.each([["alone", 50], ["after an ordinary call", 0]] as const)(
+  "the messages of a bulk call that comes %s: %i run in its own batch",
+  ([when, count]) =>
+    Effect.gen(function* () {
+      const mill = (yield* Mill.client)("sender")
+      if (when !== "alone") yield* mill.Grind({ ms: 0.1 })
+      const spy = vi.spyOn(Leader.prototype, "installed")
+      yield* mill.Spread({ ms: 0.1 })
+      const batches = spy.mock.calls.flatMap(([writeSet, own]) => own && writeSet.entries > 0 ? [writeSet] : [])
+      spy.mockRestore()
+      expect(Math.max(...batches.map(({ dueRows }) => dueRows))).toBe(count)
     }).pipe(onCluster),
 )
 

@@ -121,10 +121,11 @@ export class Agenda {
   /** The next quick row. It looks for further ones until `hasLookedEnough`. */
   next(hasLookedEnough: () => boolean): Chosen | undefined {
     if (this.service.dueWork.isSuspended) return undefined
-    const first = this.rows.firstAt(this.evaluator)
+    this.rows.endSkipping(this.evaluator)
     if (this.scans !== undefined) this.catchUp(this.scans)
     let { scans } = this
     if (scans === undefined) {
+      const first = this.rows.firstAt(this.evaluator)
       const chosen = first && { row: first, runnable: this.runnableOf(first) }
       if (chosen === undefined || !(this.isSlow(chosen) || (this.isBehind && this.hasOwners))) return chosen
       scans = this.scans = this.beginLanes(chosen)

@@ -167,6 +167,12 @@ export class Slice implements Pace {
     return this.with.agendas.freeRows()
   }
 
+  /** Only a caller that sends in bulk waits for its messages. It gains most if they are never stored. */
+  sweepsAgain(): boolean {
+    const run = this.running?.run
+    return run?.reason._tag === "Call" && this.isLong && this.isBulk(run)
+  }
+
   begin(run: Run): void {
     const { reason, service, where } = run
     const kind = reason._tag === "Call" ? "calls" : "due"
@@ -263,9 +269,14 @@ export class Slice implements Pace {
     return ms < lightMs ? 0 : Math.min(ms, slowMs, limitMs)
   }
 
-  private count({ ms, run: { reason, service } }: Timed): void {
-    if (reason._tag !== "Call") this.dueRuns[ms < lightMs ? "light" : "heavy"]++
-    else this.hasOrdinaryCall ||= service.dueWork.rows.size < this.rowsBefore + bulkRows
+  private count({ ms, run }: Timed): void {
+    if (run.reason._tag !== "Call") this.dueRuns[ms < lightMs ? "light" : "heavy"]++
+    else this.hasOrdinaryCall ||= !this.isBulk(run)
+  }
+
+  /** Call it right after the run. */
+  private isBulk({ service }: Run): boolean {
+    return service.dueWork.rows.size >= this.rowsBefore + bulkRows
   }
 
   /** Ends the run that is under way. The time from now on belongs to this class. */
