@@ -170,6 +170,15 @@ function* lose(type: Type, outbox: Outbox, job: Begun, lease: Lease, now: Now): 
   return yield* makeReady(type, outbox, suspect, now)
 }
 
+/** It has harmed no process, so it is no suspect. */
+function* exited(type: Type, outbox: Outbox, job: Begun, now: Now): Program<Outbox> {
+  const losses = job.progress.losses + 1
+  const error = `attempt ${job.progress.attempts} has called exit; throw an error in place of that`
+  const lost = changed(job, { losses, error })
+  if (losses < limits.maxLosses) return yield* makeReady(type, outbox, lost, now)
+  return yield* end(type, outbox, lost, failure(`the job was lost ${losses} times; ${error}`, "Lost"), now)
+}
+
 /** Takes the outcome of the attempt that holds the lease. */
 export function* settle(type: Type, outbox: Outbox, job: Begun, outcome: Outcome, now: Now): Program<Outbox> {
   const { aloneMs: _, isLost: __, ...cleared } = job.progress
@@ -184,6 +193,8 @@ export function* settle(type: Type, outbox: Outbox, job: Begun, outcome: Outcome
     }
     case "Interrupted":
       return yield* makeReady(type, outbox, readable(job), now)
+    case "Exited":
+      return yield* exited(type, outbox, { ...readable(job), progress: cleared }, now)
     case "Declined": {
       const untried = changed(job, { attempts: cleared.attempts - 1 })
       if (outcome.fault === null) return yield* makeReady(type, outbox, untried, now)

@@ -75,6 +75,8 @@ export const Outcome = Schema.Union([
   Schema.TaggedStruct("Failed", { error: Schema.String, pauseMs: Schema.Natural, history: History }),
   /** It was told to stop, or its worker stops. */
   Schema.TaggedStruct("Interrupted", {}),
+  /** It has called `exit`, and was stopped in place of its process. */
+  Schema.TaggedStruct("Exited", {}),
   /** It has not begun, so it does not count. With a `fault`, the worker cannot read the job. */
   Schema.TaggedStruct("Declined", { fault: Schema.NullOr(Schema.String) }),
 ])

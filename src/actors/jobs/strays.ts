@@ -8,6 +8,7 @@ import { Cause, Clock, Context, Deferred, Effect, Fiber, type Scope } from "effe
 import { builtin } from "../../internal/builtin.ts"
 import { type Callback, wrapEmitters } from "../../internal/private/denoCallbacks.ts"
 import * as Strays from "../../internal/strays.ts"
+import { guardExits } from "../../internal/time/exits.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import { endedByJobCode, HostCommand } from "../../services/workers.ts"
@@ -59,8 +60,31 @@ const traced = (emit: Callback): Callback => {
   }
 }
 
+/** Thrown in place of ending the process, which has the attempts of other jobs too. */
+export class CalledExit extends Error {
+  /** Its attempt hears of it at once, since the job may catch it. */
+  isReported = false
+
+  constructor() {
+    super("a job may not end its process; throw an error in place of the call of exit")
+  }
+}
+
+/** Nothing can stop an `exit` that was imported by name. Once that has told its listeners, the process must end. */
+let isExiting = false
+
+const refuseExit = (): void => {
+  const blame = Strays.currentBlame()
+  if (blame === undefined || !attempts.has(blame) || isExiting) return
+  const error = new CalledExit()
+  blame(error)
+  error.isReported = true
+  throw error
+}
+
 /** Otherwise nothing would say why the process has ended. With the job's own exit code, a supervisor might not restart it. */
 const onExit = (): void => {
+  isExiting = true
   const blame = Strays.currentBlame()
   const attempt = blame && attempts.get(blame)
   if (attempt === undefined) return
@@ -71,12 +95,6 @@ const onExit = (): void => {
 const hearExit = (): () => void => {
   const process = builtin("node:process").on("exit", onExit)
   return () => void process.off("exit", onExit)
-}
-
-/** `Deno.exit` calls no listener of `process`. */
-const hearUnload = (): () => void => {
-  globalThis.addEventListener("unload", onExit)
-  return () => globalThis.removeEventListener("unload", onExit)
 }
 
 /** Deno calls the listeners of `AbortSignal.timeout` in no context, so an attempt's signal gets a plain timer. Returns a function that undoes this. */
@@ -96,7 +114,9 @@ const guardSignals = (): () => void => {
 
 const ownHooks = Strays.sharedHooks(() => [
   Strays.addFallback(fallback),
-  ..."Deno" in globalThis ? [wrapEmitters(traced), guardSignals(), hearUnload()] : [hearExit()],
+  guardExits(refuseExit),
+  hearExit(),
+  ..."Deno" in globalThis ? [wrapEmitters(traced), guardSignals()] : [],
   () => latest = ofEvent = undefined,
 ])
 
@@ -125,16 +145,23 @@ const withBlamelessClient = Effect.updateService(ReplicatedClient, (client) => (
   query: (...asked) => blaming(undefined, client.query(...asked)),
 }))
 
+const problemOf = (error: unknown): string =>
+  error instanceof CalledExit
+    ? "the job has called exit"
+    : "an error has escaped from the job; await each promise, and throw in no callback"
+
 /** Runs an attempt, which dies of the first error that escapes from it. Those that come after its end are logged. */
 export const containing = <A, E, R>(attempt: Effect.Effect<A, E, R>): Effect.Effect<A, E, R | ReplicatedClient> =>
   Effect.contextWith((context: Context.Context<never>) => {
     const escaped = Deferred.makeUnsafe<never>()
     const blame: Blame = (error) => {
-      const problem = "an error has escaped from the job; await each promise, and throw in no callback"
-      Effect.runForkWith(context)(Effect.logError(problem, Cause.die(error)))
+      if (error instanceof CalledExit && error.isReported) return
+      Effect.runForkWith(context)(Effect.logError(problemOf(error), Cause.die(error)))
       Deferred.doneUnsafe(escaped, Effect.die(error))
     }
     attempts.set(blame, { isInCommand: Context.get(context, HostCommand) !== undefined })
     const contained = Effect.raceFirst(blaming(blame, withBlamelessClient(attempt)), Deferred.await(escaped))
-    return Effect.acquireUseRelease(count(1), () => contained, () => count(-1))
+    // An attempt may call exit and end before the race has begun.
+    const checked = Effect.tap(contained, () => Deferred.isDoneUnsafe(escaped) ? Deferred.await(escaped) : Effect.void)
+    return Effect.acquireUseRelease(count(1), () => checked, () => count(-1))
   })

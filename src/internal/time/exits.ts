@@ -1,23 +1,29 @@
 /**
- * Keeps a handler from ending its process. The next leader would run the same message, and end too.
+ * Keeps a handler or a job from ending its process. The next process would run the same work, and end too.
  *
  * @module
  */
 import { builtin } from "../builtin.ts"
 import { once } from "../memoize.ts"
 
-const refuse = (): never => {
-  throw new Error("a handler may not end its process; throw an error in place of the call of exit")
+interface Host {
+  exit(...args: ReadonlyArray<unknown>): never
 }
 
-const hosts = once((): ReadonlyArray<object> => {
-  const { Deno }: { readonly Deno?: object; readonly process?: object } = globalThis
+const hosts = once((): ReadonlyArray<Host> => {
+  const { Deno }: { readonly Deno?: Host; readonly process?: object } = globalThis
   return Deno === undefined ? [builtin("node:process")] : [builtin("node:process"), Deno]
 })
 
-/** Makes `process.exit` and `Deno.exit` throw. Returns a function that undoes this. */
-export const refuseExits = (): () => void => {
-  const own = hosts().map((host): unknown => Reflect.get(host, "exit"))
-  for (const host of hosts()) Reflect.set(host, "exit", refuse)
-  return () => hosts().forEach((host, at) => Reflect.set(host, "exit", own[at]))
+/** Makes `process.exit` and `Deno.exit` call `check` first, which may throw. Returns a function that undoes this. */
+export const guardExits = (check: () => void): () => void => {
+  const undo = hosts().map((host) => {
+    const { exit } = host
+    host.exit = (...args) => {
+      check()
+      return exit.apply(host, [...args])
+    }
+    return () => host.exit = exit
+  })
+  return () => undo.forEach((step) => step())
 }

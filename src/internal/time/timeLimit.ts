@@ -13,7 +13,7 @@ import { hasBuiltins } from "../builtin.ts"
 import { memoizeLast } from "../memoize.ts"
 import { markGlobals } from "../private/effect.ts"
 import { currentBlame, restoreBlame, withBlame } from "../strays.ts"
-import { refuseExits } from "./exits.ts"
+import { guardExits } from "./exits.ts"
 import { markUsage } from "./usage.ts"
 import { exempt } from "./stalls.ts"
 import { watch } from "./watchdog.ts"
@@ -63,12 +63,16 @@ const safeConsoleOf = memoizeLast((own: Console) =>
   })
 )
 
+const refuseExit = (): never => {
+  throw new Error("a handler may not end its process; throw an error in place of the call of exit")
+}
+
 const attempt = <A>(limitMs: number, run: () => A): Option.Option<A> => {
   const resetGlobals = markGlobals(globalThis)
   const blame = currentBlame()
   const stopMs = performance.now() + limitMs + graceMs
   const { console } = globalThis
-  const allowExits = refuseExits()
+  const allowExits = guardExits(refuseExit)
   let ended: Result.Result<A, unknown> | undefined
   try {
     Reflect.set(globalThis, "console", safeConsoleOf(console))

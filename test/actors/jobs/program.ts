@@ -7,7 +7,7 @@ import { Effect, Layer, Result, Schema } from "effect"
 import { Rpc, RpcGroup, RpcMiddleware } from "effect/rpc"
 import { Actor, Job } from "@synod/synod"
 import { main } from "@synod/synod/cli"
-import process from "node:process"
+import process, { exit } from "node:process"
 
 const fail = (text: string) => {
   throw new Error(text)
@@ -34,9 +34,13 @@ const Task = Job.make("Task", {
   timeout: Number(process.env.TIMEOUT_MS ?? 60_000),
   run: Effect.fnUntraced(function* (text, { attempt }) {
     yield* Effect.log(`attempt ${attempt} at ${text}`)
-    if (text === "exits") return process.exit(1)
-    if (text === "exits by Deno") return Deno.exit(3)
-    if (text === "exits with 0") return process.exit(0)
+    if (text === "exits") return exit(1)
+    if (text === "exits with 0") return exit(0)
+    if (text === "exits by process") return process.exit(1)
+    if (text === "exits by Deno") {
+      return yield* Effect.ignore(Effect.tryPromise(() => Promise.resolve(3).then(Deno.exit)))
+    }
+    if (text === "exits in a timer") return yield* Effect.callback(() => void setTimeout(() => process.exit(1), 1))
     if (text === "hangs") bugs.blocks?.(text)
     if (text === "hangs later") return void setTimeout(() => bugs.blocks?.(text), 1)
     if (text === "quick" || attempt > 1) return

@@ -137,10 +137,20 @@ it("a worker without the token hears of that also if the open actor has the job"
   expect([await worker.ended, worker.lines.join()]).toEqual([1, expect.stringContaining("give their token")])
 })
 
-it.each(["exits", "exits by Deno"])("synod start restarts a node whose job %s", async (text) => {
+it("a job that calls exit is lost three times, and the attempt beside it goes on", async () => {
+  const { give, node } = await startNode()
+  await give("waits")
+  for (const text of ["exits by process", "exits by Deno", "exits in a timer"]) {
+    await give(text)
+    await node.printed(new RegExp(`${text}: the job was lost 3 times; attempt 3 has called exit`))
+  }
+  expect(node.lines.filter((line) => line.includes(" at waits"))).toHaveLength(1)
+})
+
+it("synod start restarts a node whose job calls an imported exit", async () => {
   const cluster = boot({}, program)
   await cluster.up()
-  await giveAt(`127.0.0.1:${cluster.port + 100}`, text)
+  await giveAt(`127.0.0.1:${cluster.port + 100}`, "exits")
   await cluster.printed(/restarts in|not restarted/)
   expect(cluster.lines.join("\n")).toMatch(/a job has called exit[^]*restarts in a second/)
 })
