@@ -22,12 +22,15 @@ export const Kind = Schema.Literals(["message", "scheduled", "timer", "job", "fa
 export type Kind = typeof Kind.Type
 
 /** How often the handler of an entry has failed, died or was stopped, and the latest reason. */
-const Fault = Schema.Struct({
+export const Fault = Schema.Struct({
   attempts: Schema.Natural,
   error: Schema.String,
+  /** Whether its latest run was stopped. */
+  wasStopped: Schema.optionalKey(Schema.Literal(true)),
   /** The time for its next try: none if it ends processes, short after it has used up its limit, and full if an operator has asked. */
   allowance: Schema.optionalKey(Schema.Literals(["none", "short", "full"])),
 })
+export type Fault = typeof Fault.Type
 
 /** The stored form of a message, a timer or a job. `variantOf` tells them apart. */
 export const Entry = Schema.Struct({

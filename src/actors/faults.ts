@@ -55,15 +55,21 @@ export function* stopped(outbox: Outbox.Outbox, entry: Outbox.Entry, stop: Stop,
     earlier?.error ?? `${stop.message}, and then run "synod messages retry"`,
     now,
   )
-  if (!stop.hadFullLimit && earlier === undefined) return listed
-  return Table.modify(listed, Outbox.keyOf(entry), (faulty) => allowing(faulty, stop.endsProcess ? "none" : "short"))
+  const allowance = stop.endsProcess ? "none" : stop.hadFullLimit || earlier !== undefined ? "short" : undefined
+  return Table.modify(
+    listed,
+    Outbox.keyOf(entry),
+    (faulty) => amended(faulty, { wasStopped: true, ...allowance && { allowance } }),
+  )
 }
 
-/** Sets the time for the next try of a faulty entry. */
-export const allowing = (entry: Outbox.Entry, allowance: Allowance): Outbox.Entry => ({
+const amended = (entry: Outbox.Entry, parts: Partial<Outbox.Fault>): Outbox.Entry => ({
   ...entry,
-  fault: { ...entry.fault ?? violated("an entry without a fault gets an allowance"), allowance },
+  fault: { ...entry.fault ?? violated("an entry without a fault is amended"), ...parts },
 })
+
+/** Sets the time for the next try of a faulty entry. */
+export const allowing = (entry: Outbox.Entry, allowance: Allowance): Outbox.Entry => amended(entry, { allowance })
 
 export const warn = (
   { actor, kind, procedure, service }: Outbox.Entry,

@@ -31,7 +31,7 @@ const ownersIn = (type: string) => {
 
 const callOf = ({ fault, kind, procedure, service }: Outbox.Entry): DueCall | undefined =>
   kind === "message" || kind === "timer"
-    ? { service, procedure, allowance: fault?.allowance, isRetry: fault !== undefined }
+    ? { service, procedure, allowance: fault?.allowance, isRetry: fault?.wasStopped === true }
     : undefined
 
 interface Handlers {

@@ -21,7 +21,7 @@ export interface Runnable {
   readonly sender?: string | undefined
   /** Names the work that has come with it: the requests of its client, or the rows that were due at the same time. */
   readonly cohort?: string | number | undefined
-  /** Whether it is a due row, and whether an earlier try of that has gone wrong. */
+  /** Whether it is a due row, and whether an earlier try of that was stopped. */
   readonly isDue?: boolean
   readonly isRetry?: boolean | undefined
   /** The payload of a call of a service. An overrun counts against it, because one client may call for many users. */

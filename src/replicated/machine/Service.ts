@@ -178,7 +178,7 @@ export interface DueCall {
   readonly procedure: string
   /** Default: its time limit, unless the same procedure has recently exceeded that. */
   readonly allowance?: Allowance | undefined
-  /** Whether an earlier try has gone wrong. */
+  /** Whether its last try was stopped. */
   readonly isRetry?: boolean
 }
 

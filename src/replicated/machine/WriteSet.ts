@@ -67,6 +67,8 @@ export const LongRun = Schema.Struct({
   ms: Schema.Natural,
   /** Present if it has exceeded its time limit; see `replica/turns/Overruns.ts`. */
   culprit: Schema.optionalKey(Schema.String),
+  /** Names it in the same way, if it has used up a shorter limit that it had because of others. */
+  bystander: Schema.optionalKey(Schema.String),
   /** Whether it would have ended its node; see `replica/turns/LostRuns.ts`. */
   isFatal: Schema.optionalKey(Schema.Boolean),
   /** Present if it was stopped only for a look at the heap: the time for its next try. */
@@ -77,7 +79,8 @@ export const LongRun = Schema.Struct({
 export type LongRun = typeof LongRun.Type
 
 /** Whether a run has ended by itself. */
-export const hasEnded = ({ culprit, nextTryMs }: LongRun): boolean => culprit === undefined && nextTryMs === undefined
+export const hasEnded = ({ bystander, culprit, nextTryMs }: LongRun): boolean =>
+  culprit === undefined && bystander === undefined && nextTryMs === undefined
 
 /** The result of a batch. */
 export const WriteSet = Schema.Struct({

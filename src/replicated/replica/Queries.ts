@@ -22,8 +22,6 @@ import { Backlog, type Item } from "./turns/Backlog.ts"
 import { lightMs, slowMs } from "./turns/Costs.ts"
 import type { LateStops } from "./turns/LateStops.ts"
 import type { LongReads } from "./turns/LongReads.ts"
-import { culpritOf } from "./turns/names.ts"
-import { FatalOverrun } from "./turns/defects.ts"
 import { lateMs } from "./turns/times.ts"
 import { shortTryMs } from "./turns/ShortTries.ts"
 import { sliceMs } from "./turns/Turns.ts"
@@ -305,7 +303,7 @@ export class Queries {
 
   private read(query: Query, awaited: Queued["awaited"]): Reading {
     const defect = this.with.turns.overruns.defectOf(query, nameOf)
-    if (defect !== undefined) return stoppedBy(defect)
+    if (defect !== undefined) return stoppedBy(defect, query)
     const { machine, momentOf, seed } = this.with
     const { accepted: { located, payload }, provided, request } = query
     const refusal = machine.ownership?.obstacleTo(located.service.service, located.procedure, request)
@@ -336,10 +334,7 @@ export class Queries {
     const { runnable } = job
     const { longReads, turns: { overruns } } = this.with
     const defect = ofMemory ?? overruns.defectAfter(allowedMs, runnable)
-    const culprit = defect.hadFullLimit ? culpritOf(runnable) : undefined
-    if (culprit !== undefined) overruns.probations.add(runnable, culprit)
-    const isFatal = defect instanceof FatalOverrun
-    longReads.ended(runnable, allowedMs, culprit === undefined ? undefined : { culprit, isFatal })
+    longReads.ended(runnable, allowedMs, overruns.noteStop(runnable, defect))
     return this.blame(job, defect)
   }
 
@@ -348,7 +343,7 @@ export class Queries {
     const { machine, turns: { overruns } } = this.with
     overruns.quarantine(nameOf(query), defect)
     machine.surroundings.onDefect(runnable.procedure, defect)
-    return stoppedBy(defect)
+    return stoppedBy(defect, query)
   }
 }
 
@@ -370,5 +365,8 @@ const died = (defect: string): Reading => ({
 
 const refused = (obstacle: Obstacle): Reading => ({ ...died(obstacle.why), obstacle })
 
-const stoppedBy = (defect: Overrun): Reading =>
-  defect instanceof CutShort ? refused(defect.obstacle) : died(defect.message)
+/** A live query that is cut short waits until it gets more time. */
+const stoppedBy = (defect: Overrun, { request }: Query): Reading => {
+  if (!(defect instanceof CutShort)) return died(defect.message)
+  return refused(request.isLive === true ? { why: defect.message, isLasting: false, isPause: true } : defect.obstacle)
+}

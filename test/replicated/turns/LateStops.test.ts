@@ -96,11 +96,11 @@ it("a stall without processor time counts against a run only if it meets the sam
   expect(["call 1", "call 2", "call 2"].map(isBlamed)).toEqual([false, false, true])
 })
 
-it.effect("after a late stop, endless runs of many actors still cost the time limit only twice", () =>
+it.effect("after a late stop, endless runs of many actors still get the whole time limit only twice", () =>
   Effect.gen(function* () {
     const at = yield* User.client
     yield* at("first").Hash({ ms: 600 })
     const endless = (key: string) => Effect.map(Effect.flip(Effect.sandbox(at(key).Hash({ ms: -1 }))), String)
     const limits = (yield* Effect.forEach("abcdef", endless)).map((why) => /stopped after ([^,;]+)/.exec(why)?.[1])
-    expect(limits).toEqual(["5s", "5s", ...Array(4).fill("1s 200ms")])
+    expect(limits).toEqual(["5s", "5s", "2s 500ms", "1s 250ms", "1s 200ms", "1s 200ms"])
   }).pipe(onCluster(1)))

@@ -28,8 +28,22 @@ it("after two overruns, only actors for which the procedure has ended keep its t
   costs.note(run("known"), 90, true)
   costs.note(run("stopped"), 250, false)
   for (const actor of ["ann", "bob"]) overruns.probations.add({ procedure: "Room.Post" }, actor)
-  expect(["known", "stopped", "new"].map((actor) => overruns.allowedMs(run(actor)))).toEqual([5000, 250, 250])
+  expect(["known", "stopped", "new"].map((actor) => overruns.allowedMs(run(actor)))).toEqual([5000, 2500, 2500])
   expect(overruns.allowedMs({ ...run("ann"), allowance: "full" })).toBe(5000)
+})
+
+it("each bystander that is cut short halves the time of the others once, until two minutes have passed", () => {
+  const { clock, overruns } = setUp()
+  const overrunBoth = () => ["ann", "bob"].forEach((actor) => overruns.probations.add(run(actor), actor))
+  overrunBoth()
+  const afterCut = (actor: string) => {
+    overruns.noteStop(run(actor), overruns.defectAfter(overruns.allowedMs(run(actor)), run(actor)))
+    return [actor, "new"].map((one) => overruns.allowedMs(run(one)))
+  }
+  expect([..."ccdef"].map(afterCut)).toEqual([[250, 1250], [250, 1250], [250, 625], [250, 313], [250, 250]])
+  clock.nowMs += 120_000
+  overrunBoth()
+  expect(overruns.allowedMs(run("new"))).toBe(2500)
 })
 
 it("overruns of messages do not shorten calls, and those of their retries shorten only retries, ever longer", () => {
@@ -39,7 +53,7 @@ it("overruns of messages do not shorten calls, and those of their retries shorte
   const retry = { ...row, isRetry: true }
   const allowed = () => [call, row, retry].map((one) => overruns.allowedMs(one))
   for (const actor of ["ann", "bob"]) overruns.probations.add(row, actor)
-  expect(allowed()).toEqual([5000, 250, 250])
+  expect(allowed()).toEqual([5000, 2500, 250])
   for (const [actor, minutes] of Object.entries({ cy: 1, dee: 5, eve: 10 })) {
     clock.nowMs += minutes * 60_000 - 1
     expect(overruns.allowedMs(retry)).toBe(250)
@@ -59,12 +73,13 @@ it("one actor that overruns again and again shortens nobody else's runs", () => 
   }
 })
 
-it("after two overruns, a new actor still gets twice the time that others have needed, but not at each retry", () => {
+it("after many overruns, a new actor still gets twice the time that others have needed, but not at each retry", () => {
   const { costs, overruns } = setUp()
   const row = { ...run("new"), isDue: true }
   costs.note(run("known"), 400, true)
   costs.note(run("stopped"), 2000, false)
   for (const actor of ["ann", "bob"]) overruns.probations.add(row, actor)
+  for (const actor of "cdef") overruns.probations.cut(row, actor)
   expect([row, { ...row, isRetry: true }].map((one) => overruns.allowedMs(one))).toEqual([800, 250])
 })
 
@@ -74,12 +89,12 @@ it("a burst of endless rows shortens no later row, until one of those overruns t
   const allowed = (...times: Array<number>) => times.map((ms) => overruns.allowedMs(dueAt(ms)))
   for (const actor of ["ann", "bob"]) overruns.probations.add(dueAt(0), actor)
   clock.nowMs = 20_000
-  expect(allowed(100, 20_000)).toEqual([250, 5000])
+  expect(allowed(100, 20_000)).toEqual([2500, 5000])
   overruns.probations.add(dueAt(20_000), "cy")
-  expect(allowed(100, 70_000)).toEqual([250, 250])
+  expect(allowed(100, 70_000)).toEqual([2500, 2500])
   clock.nowMs = 600_000
   overruns.probations.add(dueAt(600_000), "dee")
-  expect(allowed(600_100, 620_000)).toEqual([250, 5000])
+  expect(allowed(600_100, 620_000)).toEqual([2500, 5000])
 })
 
 it("the overrun of a service counts against the payload, and not against the client", () => {

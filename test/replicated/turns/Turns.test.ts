@@ -64,9 +64,9 @@ it("endless messages put other senders on probation only once they have come fro
   const { overruns } = new Turns({ nowMs: () => 0, after: () => () => {} })
   const from = (sender: string) => ({ procedure: "Run", actor: "new", sender, isDue: true, limitMs: 5000 }) as const
   for (const culprit of "ab") overruns.probations.add(from("bad"), culprit)
-  expect([overruns.allowedMs(from("bad")), overruns.allowedMs(from("good"))]).toEqual([250, 5000])
+  expect([overruns.allowedMs(from("bad")), overruns.allowedMs(from("good"))]).toEqual([2500, 5000])
   overruns.probations.add(from("worse"), "c")
-  expect(overruns.allowedMs(from("good"))).toBe(250)
+  expect(overruns.allowedMs(from("good"))).toBe(2500)
 })
 
 it("ever new actors whose runs turn out heavy do not keep a known heavy run waiting", () => {

@@ -141,11 +141,32 @@ it.effect.each(["Grind", "Weigh"] as const)(
     Effect.gen(function* () {
       const at = yield* Mill.client
       for (const key of ["bad", "worse"]) yield* Effect.exit(at(key)[procedure]({ ms: -1 }))
-      const slow = at("bystander")[procedure]({ ms: 600 })
+      expect(yield* Effect.isSuccess(at("lucky")[procedure]({ ms: 600 }))).toBe(true)
+      const slow = at("bystander")[procedure]({ ms: 3000 })
       expect(yield* Effect.flip(slow)).toMatchObject({ _tag: "Unavailable", code: "NoTime", isRefused: true })
       expect(Exit.hasDies(yield* Effect.exit(at("bad")[procedure]({ ms: -2 })))).toBe(true)
       yield* Effect.sleep("61 seconds")
       expect(yield* slow).toBe(procedure === "Grind" ? 1 : 0)
+    }).pipe(onCluster),
+)
+
+it.effect("a live query that is cut short after two other actors have overrun waits, and gets its answer", () =>
+  Effect.gen(function* () {
+    const at = yield* Mill.client
+    for (const key of ["bad", "worse"]) yield* Effect.exit(at(key).Weigh({ ms: -1 }))
+    const [took, answers] = yield* Effect.timed(Stream.runCollect(Stream.take(Mill.live("new").Weigh({ ms: 3000 }), 1)))
+    expect(answers).toEqual([0])
+    expect(Duration.toSeconds(took)).toBeGreaterThan(30)
+  }).pipe(onCluster))
+
+it.effect.each(["Grind", "Weigh"] as const)(
+  "forty actors whose %s is endless cost others three time limits, and brief tries",
+  (procedure) =>
+    Effect.gen(function* () {
+      const at = yield* Mill.client
+      const calls = Effect.forEach(Array(40).keys(), (n) => Effect.exit(at(`bad ${n}`)[procedure]({ ms: -1 })))
+      const waits = yield* waitsBeside(calls, 1000)
+      expect(waits.filter((ms) => ms > 400).reduce((sum, ms) => sum + ms, 0)).toBeLessThan(15_000)
     }).pipe(onCluster),
 )
 

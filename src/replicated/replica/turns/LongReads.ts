@@ -15,9 +15,9 @@ import { Number } from "effect"
 import { defaultTimeLimitMs } from "../../machine/annotations.ts"
 import type { Notice } from "../../machine/Chain.ts"
 import type { Runnable } from "../../machine/Runnable.ts"
-import type { LongRun } from "../../machine/WriteSet.ts"
 import type { Core } from "../core.ts"
 import { sendNotice } from "./notices.ts"
+import type { Stop } from "./Overruns.ts"
 import { briefMs } from "./times.ts"
 import { reportOf } from "./names.ts"
 import { settlingMsAfter } from "./Turns.ts"
@@ -107,7 +107,7 @@ export class LongReads {
   }
 
   /** Call it after a read that had a time limit of its own. `stop` says why it was stopped, if it was. */
-  ended(runnable: Runnable, ms: number, stop?: Pick<LongRun, "culprit" | "isFatal" | "nextTryMs">): void {
+  ended(runnable: Runnable, ms: number, stop?: Stop): void {
     if (this.running !== runnable) return
     this.running = undefined
     this.become("ending", noticeTimeoutMs)

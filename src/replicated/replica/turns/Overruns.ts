@@ -10,11 +10,13 @@
  * @module
  */
 import { Recent } from "../../../internal/Recent.ts"
-import type { Overrun, Runnable } from "../../machine/Runnable.ts"
+import { CutShort, type Overrun, type Runnable } from "../../machine/Runnable.ts"
+import type { LongRun } from "../../machine/WriteSet.ts"
 import { maxOverruns } from "../limits.ts"
 import { type Costs, type Named, slowMs } from "./Costs.ts"
-import { cutShort, endsNodes, notRun, overrun, repeated, tooGreedy } from "./defects.ts"
+import { cutShort, endsNodes, FatalOverrun, notRun, overrun, repeated, tooGreedy } from "./defects.ts"
 import { LostRuns } from "./LostRuns.ts"
+import { culpritOf } from "./names.ts"
 import { Probations } from "./Probations.ts"
 import { briefMs } from "./times.ts"
 
@@ -22,6 +24,9 @@ const quarantineMs = 60_000
 
 /** The part of the free heap for which a run gets time, and the part at which a stop counts as an overrun. */
 const heapShare = { allowed: 0.4, fatal: 0.25 }
+
+/** Why a run was stopped. */
+export type Stop = Pick<LongRun, "culprit" | "bystander" | "isFatal" | "nextTryMs">
 
 /** The overruns that one node knows of. */
 export class Overruns {
@@ -52,6 +57,18 @@ export class Overruns {
   defectAfter(allowedMs: number, runnable: Runnable): Overrun {
     if (allowedMs >= runnable.limitMs) return overrun(allowedMs)
     return this.probations.isBystander(runnable) ? cutShort(allowedMs, runnable) : repeated(allowedMs, runnable)
+  }
+
+  /** Learns from a run that is given up with this defect. Returns what other nodes need to learn the same, if anything. */
+  noteStop(runnable: Runnable, defect: Overrun): Stop | undefined {
+    const culprit = culpritOf(runnable)
+    if (defect instanceof CutShort) {
+      this.probations.cut(runnable, culprit)
+      return { bystander: culprit }
+    }
+    if (!defect.hadFullLimit) return undefined
+    this.probations.add(runnable, culprit)
+    return { culprit, ...defect instanceof FatalOverrun && { isFatal: true } }
   }
 
   /** The time that the heap allows a run which was stopped lately. */

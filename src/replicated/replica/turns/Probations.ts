@@ -2,8 +2,10 @@
  * Gives less time to the runs that resemble one which has exceeded its time limit.
  *
  * - Its own actor gets only a short time for that procedure.
- * - Once a second actor overruns, so do all actors that have not yet shown that the procedure ends for them. Calls, due rows and
- *   their retries count separately. Rows are spared if they differ from all culprits: see `Culprits.ts`.
+ * - Once a second actor overruns, *bystanders* get half of the time limit: the actors for which this node has not seen the procedure
+ *   end. Each one that is cut short halves that again. So any number of them cost others about one more limit, and brief tries.
+ * - Calls, due rows and the retries of stopped rows count separately. Rows are spared if they differ from all culprits: see
+ *   `Culprits.ts`.
  *
  * A probation ends by itself. For an actor and for retries, the next one lasts twice as long.
  *
@@ -27,6 +29,17 @@ const probationMs = {
 /** The longest probation. Overruns are forgotten when none has followed for so long after it. */
 const maxProbationMs = 3_600_000
 
+/** The bystanders that were cut short are forgotten if none has followed for so long. */
+const cutsMs = 120_000
+
+/** After so many halvings, any time limit is brief. */
+const maxCuts = 32
+
+interface Cuts {
+  readonly culprits: Set<string>
+  readonly untilMs: number
+}
+
 interface Probation {
   readonly overruns: number
   readonly untilMs: number
@@ -46,6 +59,7 @@ export class Probations {
   private readonly unstoppable = new Recent<true>(maxOverruns)
   /** Each probation also names the culprit of the latest overrun in its group. */
   private readonly ofGroups = new Map<string, Probation & { readonly culprit: string }>()
+  private readonly cuts = new Map<string, Cuts>()
   private readonly culprits: Culprits
   private readonly costs: Costs
   private readonly nowMs: () => number
@@ -62,7 +76,7 @@ export class Probations {
     if (allowance === "full" || (allowance === undefined && this.ofGroups.size === 0)) return limitMs
     if (this.hasOwn(runnable)) return Math.min(limitMs, shortMs)
     if (!this.isDoubted(runnable)) return limitMs
-    return Math.min(limitMs, isRetry ? briefMs : Math.max(briefMs, Math.ceil(2 * this.costs.neededMs(runnable))))
+    return Math.min(limitMs, Math.max(briefMs, isRetry ? 0 : Math.ceil(this.ofBystanderMs(runnable))))
   }
 
   /** Whether a run gets less time only because others have overrun. */
@@ -90,12 +104,31 @@ export class Probations {
     this.ofGroups.set(group, { ...this.after(last, run.isRetry ? ofRetries : ofProcedure), culprit })
   }
 
+  /** Notes that a bystander has used up its shorter time. */
+  cut(run: Grouped, culprit: string): void {
+    const culprits = this.cutsOf(run) ?? new Set()
+    if (culprits.size < maxCuts) culprits.add(culprit)
+    this.cuts.set(groupOf(run), { culprits, untilMs: this.nowMs() + cutsMs })
+  }
+
   /** Notes an overrun with a late stop. Returns false if its culprit is on probation for one already. */
   noteUnstoppable(procedure: string, culprit: string): boolean {
     const name = `${procedure} ${culprit}`
     const isKnown = this.unstoppable.get(name) === true && this.lasts(this.ofActors.get(name))
     this.unstoppable.set(name, true)
     return !isKnown
+  }
+
+  /** It is at least twice what the slow runs of its procedure have needed lately. */
+  private ofBystanderMs(runnable: Runnable): number {
+    const cuts = this.cutsOf(runnable)
+    const shareMs = cuts?.has(culpritOf(runnable)) === true ? 0 : runnable.limitMs / 2 ** (1 + (cuts?.size ?? 0))
+    return Math.max(shareMs, 2 * this.costs.neededMs(runnable))
+  }
+
+  private cutsOf(run: Grouped): Set<string> | undefined {
+    const cuts = this.cuts.get(groupOf(run))
+    return cuts !== undefined && this.nowMs() < cuts.untilMs ? cuts.culprits : undefined
   }
 
   /** Whether it has overrun itself, or another run for its actor has. */

@@ -282,6 +282,7 @@ export class Turns {
     this.ran(run, run.ms, hasEnded(run))
     if (run.nextTryMs !== undefined) this.overruns.limitNextTry(run, run.nextTryMs)
     if (run.culprit !== undefined) this.overruns.probations.add(run, run.culprit)
+    if (run.bystander !== undefined) this.overruns.probations.cut(run, run.bystander)
     if (run.skipped !== undefined) this.futileRuns.note(run.skipped)
     if (run.ms >= deposingMs) this.wait(this.accounts.due, 2 * maxGivingWayMs)
   }

@@ -24,8 +24,8 @@ import { maxOverruns } from "../limits.ts"
 import { slowMs } from "../turns/Costs.ts"
 import type { LateStops } from "../turns/LateStops.ts"
 import { briefMs, lateMs } from "../turns/times.ts"
-import { culpritOf, nameOfRun, reportOf } from "../turns/names.ts"
-import { FatalOverrun, overrun } from "../turns/defects.ts"
+import { nameOfRun, reportOf } from "../turns/names.ts"
+import { overrun } from "../turns/defects.ts"
 import { shortTryMs } from "../turns/ShortTries.ts"
 import { sliceMs } from "../turns/Turns.ts"
 import type { Plan, Slice, Timed } from "./Slice.ts"
@@ -233,14 +233,9 @@ export class TimeLimits {
   }
 
   private overran({ run, runnable }: Timed, allowedMs: number, defect: Overrun): Spoiled {
-    if (defect.hadFullLimit) {
-      const culprit = culpritOf(runnable)
-      this.with.turns.overruns.probations.add(runnable, culprit)
-      this.longRun = {
-        ...reportOf(runnable, allowedMs, culprit),
-        ...defect instanceof FatalOverrun && { isFatal: true },
-      }
-    }
+    const stop = this.with.turns.overruns.noteStop(runnable, defect)
+    if (stop?.culprit !== undefined) this.longRun = { ...reportOf(runnable, allowedMs, stop.culprit), ...stop }
+    else if (stop !== undefined) this.longRun ??= { ...reportOf(runnable, allowedMs), ...stop }
     return this.blame([run], defect)
   }
 
