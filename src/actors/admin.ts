@@ -40,7 +40,11 @@ export const Procedures = RpcGroup.make(
     success: Table.Page(Entry),
   }).annotate(ReadOnly, true),
   // Both answer false if there is no such entry. `_retry` does so too if the entry only waits for its turn.
-  Rpc.make("_retry", { payload: { entry: EntryKey }, success: Schema.Boolean }),
+  // A stopped entry gets its whole time limit. `asNew` gives it only the time of a new one, since many limits would add up.
+  Rpc.make("_retry", {
+    payload: { entry: EntryKey, asNew: Schema.optionalKey(Schema.Boolean) },
+    success: Schema.Boolean,
+  }),
   Rpc.make("_discard", { payload: { entry: EntryKey }, success: Schema.Boolean }),
 ).annotateRpcs(NeedsToken, true)
 

@@ -116,7 +116,12 @@ export function* deliver(type: Type, state: State, entry: Outbox.Entry, call: Ca
 }
 
 /** Tries an entry again at once. Returns `undefined` for one that only waits for its turn or its date. */
-export const retry = (outbox: Outbox.Outbox, entry: Outbox.Entry, now: Now): Outbox.Outbox | undefined => {
+export const retry = (
+  outbox: Outbox.Outbox,
+  entry: Outbox.Entry,
+  now: Now,
+  asNew: boolean,
+): Outbox.Outbox | undefined => {
   const variant = Outbox.variantOf(entry)
   switch (variant._tag) {
     case "FailedJob":
@@ -130,6 +135,6 @@ export const retry = (outbox: Outbox.Outbox, entry: Outbox.Entry, now: Now): Out
       return Lifecycle.hasten(outbox, variant.entry, now)
     default:
       if (entry.fault === undefined) return undefined
-      return Table.set(outbox, Faults.postponed(now.isReplayed ? entry : Faults.allowing(entry, "full"), 0, now))
+      return Table.set(outbox, Faults.postponed(now.isReplayed ? entry : Faults.forRetry(entry, asNew), 0, now))
   }
 }

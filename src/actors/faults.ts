@@ -68,8 +68,11 @@ const amended = (entry: Outbox.Entry, parts: Partial<Outbox.Fault>): Outbox.Entr
   fault: { ...entry.fault ?? violated("an entry without a fault is amended"), ...parts },
 })
 
-/** Sets the time for the next try of a faulty entry. */
-export const allowing = (entry: Outbox.Entry, allowance: Allowance): Outbox.Entry => amended(entry, { allowance })
+/** A faulty entry whose next try gets its whole time limit, or the time that a new one would get. */
+export const forRetry = (entry: Outbox.Entry, asNew: boolean): Outbox.Entry => {
+  const { attempts, error } = entry.fault ?? violated("an entry without a fault is retried")
+  return asNew ? { ...entry, fault: { attempts, error } } : amended(entry, { allowance: "full" })
+}
 
 export const warn = (
   { actor, kind, procedure, service }: Outbox.Entry,

@@ -61,9 +61,15 @@ const pageOf = (outbox: Outbox, paging: Table.Paging, onlyFaulty: boolean): Tabl
 }
 
 /** A message that this version cannot read stays aside. In its lane, it would only hold up the others. */
-const retryIfReadable = (receivers: Receivers, outbox: Outbox, entry: Entry, now: Now): Outbox | undefined => {
+const retryIfReadable = (
+  receivers: Receivers,
+  outbox: Outbox,
+  entry: Entry,
+  now: Now,
+  asNew: boolean,
+): Outbox | undefined => {
   const fault = variantOf(entry)._tag === "FailedMessage" && !now.isReplayed ? faultOf(receivers, entry) : undefined
-  if (fault === undefined) return retry(outbox, entry, now)
+  if (fault === undefined) return retry(outbox, entry, now, asNew)
   const { error } = entry.fault ?? violated("an entry is set aside without a reason")
   return Table.set(outbox, withFault(entry, error.includes(fault) ? error : `${error}; at a retry, ${fault}`))
 }
@@ -86,9 +92,9 @@ export const handlersOf = (type: Type, receivers: Receivers): Handlers<Procedure
         rows: page.rows.filter((one) => !partition?.isSweeping || type.isOwned(one, partition)),
       }]
     },
-    *_retry(state, { entry: key }, call) {
+    *_retry(state, { asNew = false, entry: key }, call) {
       const entry = type.entryAt(state, key, call.partition)
-      const outbox = entry && retryIfReadable(receivers, state.system.outbox, entry, yield* nowOf(call))
+      const outbox = entry && retryIfReadable(receivers, state.system.outbox, entry, yield* nowOf(call), asNew)
       return outbox === undefined ? [state, false] : [withSystem(state, { outbox }), true]
     },
     *_discard(state, { entry: key }, call) {

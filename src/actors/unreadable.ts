@@ -70,20 +70,20 @@ const faultOfCaller = ({ actors }: Receivers, schemas: ProvidedByKey, entry: Ent
 export const describeAll = (receivers: Receivers, schemas: ProvidedByKey, system: Channels): Iterable<string> => {
   const found = new Map<string, { readonly fault: string; readonly noun: string; readonly to: string; count: number }>()
   for (const entry of Iterable.appendAll(system.outbox, messagesIn(system))) {
-    const fault = entry.kind !== "failed"
-      ? faultOf(receivers, entry) ?? faultOfCaller(receivers, schemas, entry)
-      : undefined
+    if (entry.kind === "failed") continue
+    const ownFault = faultOf(receivers, entry)
+    const fault = ownFault ?? faultOfCaller(receivers, schemas, entry)
     if (fault === undefined) continue
     const noun = entry.kind === "scheduled" ? "message" : entry.kind
-    const to = noun === "job" ? `of ${entry.procedure}` : `for ${entry.service}.${entry.procedure}`
+    const to = noun !== "job"
+      ? `for ${entry.service}.${entry.procedure} would be stuck`
+      : `of ${entry.procedure} ${ownFault === undefined ? 'would run, but be stuck in "onResult"' : "would be stuck"}`
     const group = found.get(noun + to) ?? { fault, noun, to, count: 0 }
     found.set(noun + to, group)
     group.count++
   }
   return found.values().map(({ count, fault, noun, to }) =>
-    `${
-      counted(count, `waiting ${noun}`)
-    } ${to} would be stuck: ${fault}. Keep what reads them, or first discard them ` +
+    `${counted(count, `waiting ${noun}`)} ${to}: ${fault}. Keep what reads them, or first discard them ` +
     'with "synod messages"'
   )
 }

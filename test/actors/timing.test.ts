@@ -1,8 +1,8 @@
 /** The dates of repeating timers, and the time limits of messages. */
 import { expect } from "@effect/vitest"
-import { Effect } from "effect"
+import { type Duration, Effect } from "effect"
 import { busyFor, TestCluster } from "@synod/synod/testing"
-import { keyOf } from "../../src/actors/Outbox.ts"
+import { type Entry, keyOf } from "../../src/actors/Outbox.ts"
 import { admin, entries, Inbox, inbox, inCluster, room, run, script, textsOf } from "./fixture.ts"
 
 inCluster("a repeating timer keeps its grid after a past date, defects and an outage", function* () {
@@ -22,7 +22,10 @@ inCluster("a repeating timer keeps its grid after a past date, defects and an ou
 })
 
 let slowMs = 0
-const slow = inbox((text) => Effect.sync(() => busyFor(text === "slow" ? slowMs : 0)))
+let hasBug = false
+const slow = inbox((text) =>
+  Effect.suspend(() => hasBug ? Effect.die("a bug") : Effect.succeed(busyFor({ slow: slowMs, long: 400 }[text] ?? 0)))
+)
 const timed = { services: [room(), slow], timeLimits: true }
 
 inCluster("slow messages each have their own time limit, and others pass them", function* () {
@@ -53,3 +56,32 @@ inCluster("an operator's list of long messages comes in short pages", function* 
   const { next, rows } = yield* (yield* admin)._messages({ limit: 100, onlyFaulty: false })
   expect([rows.length, next._tag]).toEqual([2, "Some"])
 })
+
+const slowNames = ["a", "b", "c", "d", "e", "f"]
+
+const limitsAfter = (duration: Duration.Input) =>
+  Effect.map(
+    Effect.delay(entries, duration),
+    (all) => all.map(({ fault }) => /stopped after ([^,;]+)/.exec(fault!.error)?.[1]),
+  )
+
+inCluster("endless messages that are retried as new ones do not get a whole limit each", function* () {
+  slowMs = Infinity
+  yield* run(() => Effect.forEach(slowNames, (name) => Inbox.send(name).Put({ text: "slow" }), { discard: true }))
+  yield* Effect.sleep("30 seconds")
+  yield* (yield* TestCluster).deploy(timed.services)
+  const { _retry } = yield* admin
+  const retry = (entry: Entry) => _retry({ entry: keyOf(entry), asNew: true })
+  yield* Effect.forEach(yield* entries, retry, { concurrency: "unbounded" })
+  expect((yield* limitsAfter("40 seconds")).filter((limit) => limit === "5s").length).toBeOneOf([2, 3])
+}, timed)
+
+inCluster("after messages have died, one that turns endless does not shorten the time of the others", function* () {
+  hasBug = true
+  slowMs = Infinity
+  yield* run(() => Inbox.send("bad").Put({ text: "slow" }))
+  yield* run(() => Inbox.send("ann", { after: 500 }).Put({ text: "long" }))
+  yield* Effect.sleep("8 seconds")
+  hasBug = false
+  expect(yield* Effect.delay(textsOf("ann"), "30 seconds")).toEqual(["long"])
+}, timed)

@@ -135,7 +135,7 @@ export const handlersOf = (type: Type): Handlers<Procedures, State, never> => ({
   *_queueRetry(state, named, call) {
     const entry = yield* find(type, state, named, call)
     if (stateOf(progressOf(entry)) === "running") return yield* new WrongJobState({ ...named, state: "running" })
-    const outbox = retry(state.system.outbox, entry, yield* nowOf(call))
+    const outbox = retry(state.system.outbox, entry, yield* nowOf(call), false)
     return [withSystem(state, { outbox: outbox ?? violated("a listed job waits for another") }), undefined]
   },
   *_queueCancel(state, named, call) {

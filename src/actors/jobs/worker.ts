@@ -41,7 +41,8 @@ const warnOfNeglect = Effect.fnUntraced(function* ({ name }: Work, feeds: Feeds)
   yield* until(feeds, isNeglected)
   for (let waitMs = neglectMs; !(yield* isTakenWithin(waitMs)); waitMs = reminderMs) {
     yield* Effect.logWarning(
-      `jobs "${name}" wait, and no worker takes them: run "synod work", or give a node the setting workers = "all"`,
+      `jobs "${name}" wait, and no worker takes them: run "synod work", or give a node the setting workers = "all". ` +
+        "If workers run already, look at their logs",
     )
   }
 })

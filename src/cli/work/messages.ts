@@ -216,10 +216,11 @@ export const retry = Effect.fnUntraced(function* (only: string | undefined, id: 
 
 const retryAt = Effect.fnUntraced(function* (keeper: Keeper) {
   const faulty = yield* Stream.runCollect(entriesOf([keeper], true))
-  const keys = faulty.map(({ entry }) => keyOf(entry))
   const { _retry } = yield* clientOf(keeper)
-  const lanes = Map.groupBy(keys, ([actor, , lane]) => JSON.stringify([actor, lane])).values()
-  const answers = yield* Effect.forEach(lanes, Effect.forEach((entry) => _retry({ entry })), { concurrency })
+  const lanes = Map.groupBy(faulty.map(({ entry }) => entry), ({ actor, lane }) => JSON.stringify([actor, lane]))
+  // Older nodes do not know that field, and stop no entry.
+  const retry = (entry: Entry) => _retry({ entry: keyOf(entry), ...entry.fault?.wasStopped && { asNew: true } })
+  const answers = yield* Effect.forEach(lanes.values(), Effect.forEach(retry), { concurrency })
   const aside = yield* countStillAside(keeper, new Set(faulty.filter(({ entry }) => entry.kind === "failed").map(idOf)))
   return { aside, retried: answers.flat().filter(Boolean).length - aside }
 })

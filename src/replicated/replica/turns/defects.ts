@@ -29,7 +29,7 @@ export const repeated = (allowedMs: number, { limitMs, procedure }: Runnable): O
 export const cutShort = (allowedMs: number, { limitMs, procedure }: Runnable): Overrun =>
   new CutShort(
     `it was stopped after ${inWords(allowedMs)}, because other runs of ${procedure} have just used up its time limit ` +
-      `of ${inWords(limitMs)}; try again in a minute, and look for an endless loop if that does not help`,
+      `of ${inWords(limitMs)}; wait for a minute, or look for an endless loop`,
     false,
   )
 
