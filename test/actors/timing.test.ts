@@ -80,8 +80,10 @@ inCluster("after messages have died, one that turns endless does not shorten the
   hasBug = true
   slowMs = Infinity
   yield* run(() => Inbox.send("bad").Put({ text: "slow" }))
-  yield* run(() => Inbox.send("ann", { after: 500 }).Put({ text: "long" }))
+  yield* run(() => Inbox.send("ann", { after: 900 }).Put({ text: "long" }))
   yield* Effect.sleep("8 seconds")
   hasBug = false
+  // A node that has seen ann's handler end would spare it anyway.
+  yield* (yield* TestCluster).deploy(timed.services)
   expect(yield* Effect.delay(textsOf("ann"), "30 seconds")).toEqual(["long"])
 }, timed)
