@@ -142,6 +142,9 @@ export const Notice = Schema.Struct({
   run: LongRun,
   /** Names the very call or row that was stopped late. */
   name: Schema.optionalKey(Schema.String),
+  /** Names a request for a long read, and the latest one that its node had seen in the log. */
+  id: Schema.optionalKey(Schema.String),
+  after: Schema.optionalKey(Schema.String),
 })
 export type Notice = typeof Notice.Type
 

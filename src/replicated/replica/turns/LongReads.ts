@@ -64,6 +64,9 @@ export class LongReads {
   private running: Runnable | undefined
   /** A notice that was sent again may come twice, and its overrun must count once. */
   private lastEnd: string | undefined
+  /** The id of the latest request in the log, and how many this node has made. */
+  private lastRequest: string | undefined
+  private requests = 0
   private readonly with: Dependencies
 
   constructor(dependencies: Dependencies) {
@@ -139,11 +142,14 @@ export class LongReads {
     this.listeners.forEach((listener) => listener())
   }
 
-  private hearRequest({ origin, run }: Notice): void {
+  private hearRequest({ after, id, origin, run }: Notice): void {
     const { costs, overruns } = this.with.turns
     const isOwn = origin === this.with.origin
     if (!isOwn) costs.note(run, briefMs, false)
-    if (this.claim === "here" || this.claim === "elsewhere" || this.claim === "ending") return
+    // A node that knew of the last request has not lost a race. It takes that claim to be over, and will run.
+    const takesOver = !isOwn && after !== undefined && after === this.lastRequest
+    this.lastRequest = id
+    if (!takesOver && (this.claim === "here" || this.claim === "elsewhere" || this.claim === "ending")) return
     this.lastEnd = undefined
     if (isOwn) return this.become("here", unusedMs)
     this.become("elsewhere", run.ms + marginMs)
@@ -171,12 +177,14 @@ export class LongReads {
   }
 
   private ask(runnable: Runnable): void {
-    const { after, origin, turns } = this.with
+    const { lastRequest, with: { after, origin, turns } } = this
     this.claim = "asked"
     this.cancelExpiry = after(noticeTimeoutMs, () => this.become("assumed", unusedMs))
+    const run = reportOf(runnable, turns.overruns.allowedMs(runnable))
+    const chain = { id: `${origin} ${this.requests++}`, ...lastRequest !== undefined && { after: lastRequest } }
     sendNotice(
       this.with,
-      { _tag: "Begins", origin, run: reportOf(runnable, turns.overruns.allowedMs(runnable)) },
+      { _tag: "Begins", origin, run, ...chain },
       noticeTimeoutMs,
       () => this.claim === "asked",
     )
