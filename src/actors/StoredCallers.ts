@@ -4,9 +4,11 @@
  * An entry may wait for years, and its caller's Schema may gain a field meanwhile. Its handler still runs then, with the fields
  * that the stored caller has. It dies only if it reads another.
  *
+ * An older version may run an entry too, during a deploy or after a rollback. What it sends keeps the parts that it does not know.
+ *
  * @module
  */
-import { Cause, Context, Exit, Predicate, Result, Schema } from "effect"
+import { Cause, Context, Exit, Predicate, Record, Result, Schema } from "effect"
 import { memoize } from "effect/Function"
 import { messageOf } from "../internal/messageOf.ts"
 import { schemaForJson, schemaForValue } from "../replicated/machine/callers/borrowed.ts"
@@ -35,8 +37,14 @@ const fieldsOf = memoize(({ fields }: Struct) =>
   Object.entries(fields).map(([name, schema]) => ({ name, schema, codec: codecOf(Schema.Struct({ [name]: schema })) }))
 )
 
-/** The stored form of each incomplete value, so that its handler can pass it on. */
-const originals = new WeakMap<object, Schema.Json>()
+/** The stored form of each decoded value, so that its handler can pass it on. */
+const originals = new WeakMap<object, { readonly json: Schema.Json; readonly isComplete: boolean }>()
+
+/** The stored services that no Schema of this version names. */
+const Unknown = Context.Service<Values>("@synod/synod/actors/StoredCallers/Unknown")
+
+/** Marks the key of a service that a version has passed on unread. That may have dropped it for good, so `preflight` ignores it. */
+const unread = "unread "
 
 const cure =
   "keep the type of each field, and make a new field optional, or give it a default with Schema.withDecodingDefaultKey"
@@ -102,47 +110,65 @@ const parse = (text: string): ReadonlyArray<readonly [string, Schema.Json]> => {
   return Object.entries(values)
 }
 
+const keyIn = (stored: string): string => stored.startsWith(unread) ? stored.slice(unread.length) : stored
+
+const isFields = (json: Schema.Json | undefined): json is Schema.JsonObject => Predicate.isObject(json)
+
+/** Adds the fields that a Schema has left out of a stored value. */
+const withFieldsOf = (json: Schema.Json, original: Schema.Json | undefined): Schema.Json => {
+  if (Array.isArray(json) && Array.isArray(original) && json.length === original.length) {
+    return json.map((item, at) => withFieldsOf(item, original[at]))
+  }
+  if (!isFields(json) || !isFields(original)) return json
+  return { ...original, ...Record.map(json, (field, name) => withFieldsOf(field, original[name])) }
+}
+
+const encodeOne = (key: string, schema: AnySchema, value: unknown): Schema.Json => {
+  const original = Predicate.isObjectOrArray(value) ? originals.get(value) : undefined
+  if (original?.isComplete === false) return original.json
+  const json = Result.try(() => codecOf(schemaForValue(schema, value)).encode(value))
+  if (Result.isSuccess(json)) return withFieldsOf(json.success, original?.json)
+  throw new Error(`the provided service "${key}" does not match its Schema: ${messageOf(json.failure)}`)
+}
+
 /** The JSON of the provided services in a context; `undefined` if it has none. Throws if one does not match its Schema. */
 export const encode = (schemas: ProvidedByKey, context: Context.Context<never>): string | undefined => {
   const values: Array<readonly [string, Schema.Json]> = []
+  const unknown = Context.getOrUndefined(context, Unknown)
+  if (unknown !== undefined) values.push(...Object.entries(Record.mapKeys(unknown, (key) => unread + key)))
   for (const [key, schema] of schemas) {
     const value = Context.getOrUndefined(context, Context.Service<unknown>(key))
-    if (value === undefined) continue
-    const original = Predicate.isObjectOrArray(value) ? originals.get(value) : undefined
-    const json = original === undefined
-      ? Result.try(() => codecOf(schemaForValue(schema, value)).encode(value))
-      : Result.succeed(original)
-    if (Result.isFailure(json)) {
-      throw new Error(`the provided service "${key}" does not match its Schema: ${messageOf(json.failure)}`)
-    }
-    values.push([key, json.success])
+    if (value !== undefined) values.push([key, encodeOne(key, schema, value)])
   }
   return values.length === 0 ? undefined : JSON.stringify(Object.fromEntries(values))
 }
 
-/** The services for a handler, or an error message. It leaves out those that no Schema names any more. */
+/** The services for a handler, or an error message. */
 export const decode = (schemas: ProvidedByKey, text: string): Context.Context<never> | string => {
   const services = new Map<string, unknown>()
-  for (const [key, json] of parse(text)) {
+  const unknown = new Map<string, Schema.Json>()
+  for (const [stored, json] of parse(text)) {
+    const key = keyIn(stored)
     const declared = schemas.get(key)
-    if (declared === undefined) continue
-    const schema = schemaForJson(declared, json)
-    const decoded = codecOf(schema).decode(json)
-    if (Exit.isSuccess(decoded)) {
-      services.set(key, decoded.value)
+    if (declared === undefined) {
+      unknown.set(key, json)
       continue
     }
-    const value = incomplete(schema, json, key)
-    if (value === undefined) return mismatch(key, decoded.cause)
-    originals.set(value, json)
+    const schema = schemaForJson(declared, json)
+    const decoded = codecOf(schema).decode(json)
+    const value = Exit.isSuccess(decoded) ? decoded.value : incomplete(schema, json, key)
+    if (Exit.isFailure(decoded) && value === undefined) return mismatch(key, decoded.cause)
+    if (Predicate.isObjectOrArray(value)) originals.set(value, { json, isComplete: Exit.isSuccess(decoded) })
     services.set(key, value)
   }
+  if (unknown.size > 0) services.set(Unknown.key, Object.fromEntries(unknown))
   return Context.makeUnsafe(services)
 }
 
 /** Why this version cannot read all of a stored caller; `undefined` if it can. */
 export const faultIn = (schemas: ProvidedByKey, text: string): string | undefined => {
-  const stored = new Map(parse(text))
+  const all = parse(text).filter(([key]) => key === keyIn(key) || schemas.has(keyIn(key)))
+  const stored = new Map(all.map(([key, json]) => [keyIn(key), json]))
   const added = schemas.keys().find((key) => !stored.has(key))
   for (const [key, json] of stored) {
     const schema = schemas.get(key)

@@ -96,6 +96,26 @@ inCluster("a new field of the caller holds up only a timer that reads it, until 
   expect(yield* notes).toEqual(["ann at acme", "guest at acme"])
 }, { services })
 
+const passedOn = (text: string, ...versions: Array<Record<string, Schema.Codec<unknown, unknown>>>) =>
+  versions.reduce((stored, version) => {
+    const schemas = new Map(Object.entries(version))
+    return StoredCallers.encode(schemas, StoredCallers.decode(schemas, stored) as Context.Context<never>)!
+  }, text)
+
+it("an older version passes on the fields and the services that it does not know", () => {
+  const of = (user: Schema.Codec<User, unknown>) => Schema.Struct({ user, others: Schema.Array(user) })
+  const ann = { name: "ann", role: "admin" }
+  const stored = { Caller: { user: ann, others: [ann] }, Tenant: "acme" }
+  const [older, newer] = [{ Caller: of(Named) }, { Caller: of(WithDefault), Tenant: Schema.String }]
+  expect(JSON.parse(passedOn(JSON.stringify(stored), older, older, newer))).toEqual(stored)
+})
+
+it("a service that a version has only passed on does not look renamed when another is added", () => {
+  const stored = passedOn('{"Caller":{"name":"ann"},"Tenant":"acme"}', { Caller: Named })
+  const schemas = new Map<string, Schema.Codec<unknown, unknown>>([["Caller", Named], ["Region", Schema.String]])
+  expect(StoredCallers.faultIn(schemas, stored)).toBeUndefined()
+})
+
 it("a class with a new field in an inner struct keeps its methods, and its other fields", () => {
   class Member extends Schema.Class<Member>("Member")({ user: WithRole }) {
     get greeting() {
