@@ -69,7 +69,8 @@ function* beginAttempt(outbox: Outbox, job: Lifecycle.Begun, { node, wants }: Cl
     ...extension,
   }
   const running = Lifecycle.leased(Lifecycle.changed(job, { attempts: attempts + 1 }), lease, yield* nowOf(call))
-  const held = { entry: Outbox.keyOf(job), id, ticket }
+  const { restoreIndex } = call
+  const held = { entry: Outbox.keyOf(job), id, ticket, ...restoreIndex !== undefined && { restoreIndex } }
   const claimed: Claimed = {
     held,
     attempt: attempts + 1,
@@ -108,6 +109,13 @@ function* claim(type: Type, before: Outbox, asked: Claim, call: Call) {
   }
   return { outbox, jobs, after }
 }
+
+/**
+ * A result counts even if it comes after its lease, so a job that has succeeded does not run again. But after a restore the
+ * earlier jobs of its lane run again, and it must follow them.
+ */
+const countsLate = (job: Outbox.Job, { restoreIndex }: Held, call: Call): boolean =>
+  restoreIndex === call.restoreIndex && Lifecycle.isBegun(job) && job.progress.attempts > 0
 
 export const handlersOf = (type: Type): Handlers<Procedures, State, never> => {
   const jobAt = (state: State, { entry: key, id }: Omit<Held, "ticket">, { partition }: Call) => {
@@ -150,8 +158,7 @@ export const handlersOf = (type: Type): Handlers<Procedures, State, never> => {
         const outbox = yield* Lifecycle.settle(type, state.system.outbox, job, outcome, now)
         return [withSystem(state, { outbox }), true]
       }
-      // A result counts even if it comes after its lease, so a job that has succeeded does not run again.
-      if (outcome._tag !== "Ended") return [state, false]
+      if (outcome._tag !== "Ended" || !countsLate(job, held, call)) return [state, false]
       const outbox = yield* Lifecycle.stop(type, state.system.outbox, job, outcome.ending, now)
       return [withSystem(state, { outbox }), false]
     },

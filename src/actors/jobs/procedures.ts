@@ -33,7 +33,13 @@ export const Demand = Schema.Struct({
 })
 export type Demand = typeof Demand.Type
 
-const Held = Schema.Struct({ entry: EntryKey, id: Schema.String, ticket: Schema.String })
+const Held = Schema.Struct({
+  entry: EntryKey,
+  id: Schema.String,
+  ticket: Schema.String,
+  /** That of the cluster which has granted it, if that was restored. */
+  restoreIndex: Schema.optionalKey(Schema.Natural),
+})
 /** Names an attempt. */
 export type Held = typeof Held.Type
 

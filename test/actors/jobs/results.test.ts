@@ -5,8 +5,9 @@ import { Workflow } from "effect/workflow"
 import { type Actor, Job } from "@synod/synod"
 import { WorkflowEngine, WorkflowJob } from "@synod/synod/effect"
 import { TestCluster } from "@synod/synod/testing"
+import { sourceOf } from "../../../src/actors/jobs/procedures.ts"
 import { keyOf } from "../../../src/actors/Outbox.ts"
-import { admin, entries, Inbox, inbox, inCluster, Refused, room, run, textsOf } from "../fixture.ts"
+import { admin, entries, Inbox, inbox, inCluster, Refused, Room, room, run, textsOf } from "../fixture.ts"
 import { probe, startProcess, untaken } from "./fixture.ts"
 
 /** A job whose attempts a test can see. Texts that begin with "dead" fail. */
@@ -210,3 +211,14 @@ inCluster("a worker warns, less and less often, of a job that is retried for eve
   yield* Effect.andThen(failing.enqueue(["a"]), Effect.sleep("2 minutes"))
   expect(lines).toEqual([10, 100].map((attempt) => `attempt ${attempt} has failed, and is retried: down`))
 }, failingProgram)
+
+const restored = hook({ work: Effect.sleep("2 seconds") })
+inCluster("a result from before a restore ends neither a waiting job nor a running one", function* () {
+  yield* restored.enqueue("x", "a", "b")
+  const [first, second] = yield* Effect.delay(entries, "1 second")
+  const { _report } = yield* sourceOf(Room).client
+  const outcome = { _tag: "Ended", ending: { result: '{"_tag":"Success","success":"old"}', error: null } } as const
+  yield* _report({ entry: keyOf(second!), id: second!.id!, ticket: "old", outcome })
+  yield* _report({ entry: keyOf(first!), id: first!.id!, ticket: "old", restoreIndex: 7, outcome })
+  expect(yield* Effect.delay(textsOf("ann"), "10 seconds")).toEqual(['"a" A', '"b" B'])
+}, reporting(restored.job))
