@@ -5,6 +5,7 @@ import { Workflow } from "effect/workflow"
 import { type Actor, Job } from "@synod/synod"
 import { WorkflowEngine, WorkflowJob } from "@synod/synod/effect"
 import { TestCluster } from "@synod/synod/testing"
+import { contractOf } from "../../../src/actors/contract.ts"
 import { sourceOf } from "../../../src/actors/jobs/procedures.ts"
 import { keyOf } from "../../../src/actors/Outbox.ts"
 import { admin, entries, Inbox, inbox, inCluster, Refused, Room, room, run, textsOf } from "../fixture.ts"
@@ -216,7 +217,7 @@ const restored = hook({ work: Effect.sleep("2 seconds") })
 inCluster("a result from before a restore ends neither a waiting job nor a running one", function* () {
   yield* restored.enqueue("x", "a", "b")
   const [first, second] = yield* Effect.delay(entries, "1 second")
-  const { _report } = yield* sourceOf(Room).client
+  const { _report } = yield* sourceOf(contractOf(Room, "Room")).client
   const outcome = { _tag: "Ended", ending: { result: '{"_tag":"Success","success":"old"}', error: null } } as const
   yield* _report({ entry: keyOf(second!), id: second!.id!, ticket: "old", outcome })
   yield* _report({ entry: keyOf(first!), id: first!.id!, ticket: "old", restoreIndex: 7, outcome })
