@@ -6,7 +6,7 @@
 import { Cause, Effect } from "effect"
 import { violated } from "../internal/invariant.ts"
 import * as Table from "../model/Table.ts"
-import type { Allowance, Stop } from "../replicated/machine/Service.ts"
+import type { Stop } from "../replicated/machine/Service.ts"
 import type { Program } from "../replicated/ReplicatedService.ts"
 import * as limits from "./limits.ts"
 import type { Now } from "./Now.ts"

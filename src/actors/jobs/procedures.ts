@@ -37,7 +37,7 @@ const Held = Schema.Struct({
   entry: EntryKey,
   id: Schema.String,
   ticket: Schema.String,
-  /** That of the cluster which has granted it, if that was restored. */
+  /** The `Call.restoreIndex` at its claim. */
   restoreIndex: Schema.optionalKey(Schema.Natural),
 })
 /** Names an attempt. */
