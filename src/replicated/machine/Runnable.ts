@@ -7,6 +7,7 @@ import type { Schema } from "effect"
 import type { ActorKey } from "../../model/ActorKey.ts"
 import { ofText } from "../../model/hash.ts"
 import { partAt } from "../../model/storable/Storable.ts"
+import type { Call } from "./Batch.ts"
 import type { Obstacle } from "./Obstacle.ts"
 import type { Procedure } from "./Procedure.ts"
 import type { Allowance } from "./Service.ts"
@@ -24,6 +25,7 @@ export interface Runnable {
   /** Whether it is a due row, and whether an earlier try of that was stopped. */
   readonly isDue?: boolean
   readonly isRetry?: boolean | undefined
+  readonly isInTransaction?: boolean
   /** The payload of a call of a service. An overrun counts against it, because one client may call for many users. */
   readonly payload?: Schema.Json | undefined
   readonly limitMs: number
@@ -50,12 +52,13 @@ const actorOf = ({ actorKeys, fullName, ownerOf }: Procedure, { payload, service
 }
 
 /** A call. Those of one session to one service have the same actor, so they keep their order. */
-export const ofCall = (procedure: Procedure, call: Request & { readonly session: string }): Runnable => {
+export const ofCall = (procedure: Procedure, call: Call): Runnable => {
   const actor = actorOf(procedure, call)
   return {
     procedure: procedure.fullName,
     actor: actor ?? call.session,
     cohort: call.session,
+    isInTransaction: call.transaction !== undefined,
     payload: actor === undefined ? call.payload : undefined,
     limitMs: procedure.timeLimitMs,
   }

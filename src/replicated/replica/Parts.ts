@@ -191,6 +191,7 @@ export class Parts {
 
     const reads = this.reads = new Reads(log, hostClock, timers, (effect) => soon(() => fork(effect)))
     core.turns.isAwaitingLog = () => queue.isUnderWay || reads.isUnderWay
+    core.turns.hasTransactions = () => machine.transactions.open.size > 0
     const readClock = this.readClock = new ReadClock({ ...core, clock, tick })
     this.queries = new Queries({ ...core, lateStops, longReads, momentOf: (service) => readClock.momentOf(service) })
     this.liveQueries = liveQueries

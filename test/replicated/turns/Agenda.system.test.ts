@@ -175,7 +175,7 @@ it.effect("an endless row that is tried again and again costs others its time li
   Effect.gen(function* () {
     yield* (yield* Plain.client).Add({ chores: [chore("bad", "endless", -1)] })
     const { Long } = yield* Plain.client
-    const waits = yield* Effect.replicateEffect(Effect.delay(Effect.timed(Long()), "1 second"), 140)
+    const waits = yield* Effect.replicateEffect(Effect.delay(Effect.timed(Long()), "1 second"), 340)
     const long = waits.map(([took]) => Duration.toMillis(took)).filter((ms) => ms > 150)
     expect(long).toHaveLength(1)
     expect(long[0]).toBeLessThan(5100)

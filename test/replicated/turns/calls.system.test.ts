@@ -229,6 +229,22 @@ it.effect("calls that have waited for a lock take turns when it is free, and eac
     expect(yield* Weigh({ ms: 0 })).toBe(41)
   }).pipe(onCluster))
 
+it.effect("a transaction with pauses between its calls commits beside slow messages", () =>
+  Effect.gen(function* () {
+    const at = yield* Mill.client
+    yield* at("sender").Spread({ ms: 300 })
+    const calls = Effect.forEach([...Array(20).keys()], (n) => Effect.delay(at(`healthy ${n}`).Grind({ ms: 0.1 }), 30))
+    const [took] = yield* Effect.delay(Effect.timed(Transaction.run(calls)), "2 seconds")
+    expect(Duration.toMillis(took)).toBeLessThan(2500)
+  }).pipe(onCluster))
+
+it.effect("the slow calls of a transaction do not pause for that transaction", () =>
+  Effect.gen(function* () {
+    const { Grind } = (yield* Mill.client)("own")
+    const [took] = yield* Effect.timed(Transaction.run(Effect.replicateEffect(Grind({ ms: 150 }), 10)))
+    expect(Duration.toMillis(took)).toBeLessThan(2000)
+  }).pipe(onCluster))
+
 it.effect("an actor's slow call does not wait for the slow messages that it has sent", () =>
   Effect.gen(function* () {
     const { Grind, Spread } = (yield* Mill.client)("sender")

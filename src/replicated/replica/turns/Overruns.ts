@@ -11,6 +11,7 @@
  */
 import { Recent } from "../../../internal/Recent.ts"
 import { CutShort, type Overrun, type Runnable } from "../../machine/Runnable.ts"
+import type { Allowance } from "../../machine/Service.ts"
 import type { LongRun } from "../../machine/WriteSet.ts"
 import { maxOverruns } from "../limits.ts"
 import { type Costs, type Named, slowMs } from "./Costs.ts"
@@ -35,6 +36,8 @@ export class Overruns {
   private readonly quarantined = new Recent<{ readonly defect: Overrun; readonly untilMs: number }>(maxOverruns)
   /** When the last of those ends; `undefined` once it has. */
   private quarantinesEndMs: number | undefined
+  /** The rows that have overrun, and whose table cannot store that. */
+  private readonly endlessRows = new Recent<true>(maxOverruns)
   /** For the runs that were stopped lately, the time that the heap allows. */
   private readonly byHeap = new Recent<{ readonly ms: number; readonly untilMs: number }>(maxOverruns)
   private readonly costs: Costs
@@ -114,6 +117,15 @@ export class Overruns {
   screen(runnable: Runnable, nameOf: () => string): void {
     if (!this.probations.forbids(runnable)) return
     if (this.defectOf(undefined, nameOf) === undefined) this.quarantine(nameOf(), notRun(runnable))
+  }
+
+  noteEndlessRow(name: string): void {
+    this.endlessRows.set(name, true)
+  }
+
+  /** Such a row gets only a short time from then on, as a message does. */
+  allowanceOf<A>(row: A, nameOf: (row: A) => string): Allowance | undefined {
+    return !this.endlessRows.isEmpty && this.endlessRows.get(nameOf(row)) === true ? "short" : undefined
   }
 
   /** Has the run with this name die at once. */

@@ -133,6 +133,8 @@ export class Turns {
   readonly nowMs: () => number
   /** Whether calls or reads wait for the log. They will need the node again in a moment. Its replica sets this. */
   isAwaitingLog: () => boolean = () => false
+  /** Whether a transaction is open. If each of its calls had to wait for a slow run, it would time out. Its replica sets this. */
+  hasTransactions: () => boolean = () => false
   private readonly accounts = Record.map(shares, (terms) => new Account(terms))
   private readonly lanes = new SlowLanes(this.costs, this.shortTries)
   private readonly tickets = new FairQueue<Ticket>({
@@ -284,6 +286,7 @@ export class Turns {
     if (run.culprit !== undefined) this.overruns.probations.add(run, run.culprit)
     if (run.bystander !== undefined) this.overruns.probations.cut(run, run.bystander)
     if (run.skipped !== undefined) this.futileRuns.note(run.skipped)
+    if (run.skipped !== undefined && run.culprit !== undefined) this.overruns.noteEndlessRow(run.skipped)
     if (run.ms >= deposingMs) this.wait(this.accounts.due, 2 * maxGivingWayMs)
   }
 
@@ -403,7 +406,8 @@ export class Turns {
     const { endMs, ms } = this.slow
     const ownMs = this.hasDeferred ? 0 : this.turnMsOf(runnable)
     const activeMs = this.activeMs(this.nowMs())
-    const quietAtMs = Math.max(endMs, activeMs) + Num.clamp(ms / 8, quietMs)
+    const busyMs = runnable.isInTransaction !== true && this.hasTransactions() ? this.nowMs() : activeMs
+    const quietAtMs = Math.max(endMs, busyMs) + Num.clamp(ms / 8, quietMs)
     const settledMs = endMs + settlingMsAfter(ms)
     const pauseMs = this.shortTries.isNeeded(runnable) ? ownMs : Math.max(ownMs, Math.min(ms, briefMs))
     const restedMs = Math.min(this.triedMs + 3 * shortTryMs, Math.max(this.triedMs, activeMs) + quietMs.minimum)

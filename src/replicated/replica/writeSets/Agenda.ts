@@ -339,7 +339,8 @@ export class Agenda {
       isDue: true,
       isRetry: call === undefined ? this.turns.overruns.wasStopped(row, this.nameOf) : call.isRetry,
       limitMs: procedure?.timeLimitMs ?? defaultTimeLimitMs,
-      allowance: call?.allowance,
+      allowance: call?.allowance ??
+        (row.table.turns?.onStop === undefined ? this.turns.overruns.allowanceOf(row, this.nameOf) : undefined),
     }
   }
 

@@ -234,9 +234,18 @@ export class TimeLimits {
 
   private overran({ run, runnable }: Timed, allowedMs: number, defect: Overrun): Spoiled {
     const stop = this.with.turns.overruns.noteStop(runnable, defect)
-    if (stop?.culprit !== undefined) this.longRun = { ...reportOf(runnable, allowedMs, stop.culprit), ...stop }
-    else if (stop !== undefined) this.longRun ??= { ...reportOf(runnable, allowedMs), ...stop }
+    if (stop?.culprit !== undefined) {
+      this.longRun = { ...reportOf(runnable, allowedMs, stop.culprit), ...stop, ...this.noteIfSkipped(run) }
+    } else if (stop !== undefined) this.longRun ??= { ...reportOf(runnable, allowedMs), ...stop }
     return this.blame([run], defect)
+  }
+
+  /** Without `onStop`, a row that has overrun stays as it is, and only the nodes remember it. */
+  private noteIfSkipped(run: Run): Pick<LongRun, "skipped"> {
+    if (run.reason._tag !== "Row" || run.reason.row.table.turns?.onStop !== undefined) return {}
+    const skipped = nameOfRun(run)
+    this.with.turns.overruns.noteEndlessRow(skipped)
+    return { skipped }
   }
 
   /** Has these runs die at once next time. If they were dying that way already, no handler is at fault. */
