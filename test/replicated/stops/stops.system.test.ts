@@ -37,6 +37,9 @@ const ids = 80
 /** A stop that has not come by then never will. */
 const lostAfterMs = 10_000
 
+/** The limits of a read after others have overrun. */
+const bystanderLimitsMs = [readLimitMs / 2, readLimitMs / 4, readLimitMs / 8, briefMs]
+
 const spin = (untilMs: number) => {
   while (performance.now() < untilMs);
 }
@@ -55,7 +58,7 @@ class Stopper {
   stops = 0
   /** How many reads it has stopped at their own limit. Those die. */
   overruns = 0
-  /** How many it has stopped after the brief time. Those die on probation, and otherwise run again after a notice. */
+  /** How many it has stopped at a bystander's limit. Those are refused on probation, and otherwise run again after a notice. */
   briefStops = 0
   readonly caught: Array<unknown> = []
   readonly harm = new Set<string>()
@@ -81,14 +84,14 @@ class Stopper {
       ...timers,
       within: (limitMs, run) => {
         // A read that has been stopped leaves its query, and then its procedure, on probation.
-        const isOwnLimit = [readLimitMs, shortMs, briefMs].includes(limitMs)
+        const isOwnLimit = [readLimitMs, shortMs, ...bystanderLimitsMs].includes(limitMs)
         this.lingersUntilMs = this.mode === "endless" ? Infinity : 0
         if (this.mode === "endless") return within(200, run)
         if (this.mode === "off" || limitMs > readLimitMs || (isOwnLimit && this.draw() < 0.7)) {
           return within(60_000, run)
         }
         const result = this.stop(run, this.draw() < 0.5)
-        if (Option.isNone(result) && isOwnLimit) this[limitMs === briefMs ? "briefStops" : "overruns"]++
+        if (Option.isNone(result) && isOwnLimit) this[bystanderLimitsMs.includes(limitMs) ? "briefStops" : "overruns"]++
         return result
       },
     }
