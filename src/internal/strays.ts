@@ -83,17 +83,17 @@ export const catchStrays: Effect.Effect<void, never, Scope.Scope> = sharedHooks(
   return [() => process.off("uncaughtExceptionMonitor", monitor), ..."Deno" in globalThis ? wrapTimers(guarded) : []]
 })
 
-/** Logs a rejection without a known cause. `suspect` says what may have caused it. */
-export const logRejection = (error: unknown, suspect: string): Effect.Effect<void> =>
+/** Logs an error without a known cause. `suspect` says what may have caused it. */
+export const logStray = (error: unknown, suspect: string): Effect.Effect<void> =>
   Effect.logError(
-    `a promise has failed, and nobody awaits it; it may belong to ${suspect}, so the process goes on`,
+    `nobody awaits or catches this error; it may belong to ${suspect}, so the process goes on`,
     Cause.die(error),
   )
 
 /** While strays are caught, and until the scope closes, no rejection ends the process. Use it only in a process of Synod's own. */
 export const logRejections: Effect.Effect<void, never, Scope.Scope> = Effect.gen(function* () {
   const run = Effect.runForkWith(yield* Effect.context<never>())
-  const log: Blame = (error) => run(logRejection(error, "a handler or to middleware"))
+  const log: Blame = (error) => run(logStray(error, "a handler or to middleware"))
   const add = Effect.sync(() => addFallback((_, isRejection) => isRejection ? log : undefined))
   yield* Effect.acquireRelease(add, (remove) => Effect.sync(remove))
 })

@@ -34,7 +34,7 @@ import { paced } from "./pace.ts"
 import type { Claimed, Outcome } from "./procedures.ts"
 import type { Ending } from "./Progress.ts"
 import { Retries, type Verdict } from "./Retries.ts"
-import { CalledExit, catchStrays, containing } from "./strays.ts"
+import { catchStrays, containing, hasCalledExit } from "./strays.ts"
 import { Trials } from "./Trials.ts"
 import type { Work } from "./Work.ts"
 
@@ -123,10 +123,6 @@ const ended = (ending: Ending): Conclusion => ({ _tag: "Ended", ending })
 
 const notBegun: Conclusion = { _tag: "Declined", fault: null }
 
-/** An attempt that calls `exit` has a loss, as if its process had ended. */
-const conclusionOfStray = (cause: Cause.Cause<unknown>): Conclusion =>
-  Cause.squash(cause) instanceof CalledExit ? { _tag: "Exited" } : ended(failure(reasonOf(cause)))
-
 export class Runner {
   readonly work: Work
   readonly trials: Trials
@@ -203,7 +199,7 @@ export class Runner {
       return Effect.flatMap(this.attempt(job, lease, payload.value), (exit) => this.judge(job, lease, exit, beganMs))
     })
     const guarded = Effect.scoped(Effect.andThen(limitBlocking(this.work), containing(decided)))
-    return Effect.catchCause(guarded, (cause) => Effect.succeed(conclusionOfStray(cause)))
+    return Effect.catchCause(guarded, (cause) => Effect.succeed(ended(failure(reasonOf(cause)))))
   }
 
   private decline(payload: string): Effect.Effect<Conclusion> {
@@ -236,6 +232,8 @@ export class Runner {
     beganMs: number,
   ): Effect.Effect<Conclusion> {
     if (Exit.isSuccess(exit)) return Effect.succeed(this.answer(job, Result.succeed(exit.value), null))
+    // It has a loss, as if its process had ended.
+    if (hasCalledExit(exit.cause)) return Effect.succeed({ _tag: "Exited" })
     const error = reasonOf(exit.cause)
     const failed = Cause.findErrorOption(exit.cause)
     if (Option.isSome(failed) && this.work.isAnswer(failed.value)) {

@@ -1,11 +1,14 @@
 /**
- * Ends an attempt with the first error that escapes from it. `internal/strays.ts` catches those. While attempts run, and for a while
- * afterwards, an unhandled rejection without a known cause is only logged.
+ * Keeps the errors that escape from attempts from ending their process. `internal/strays.ts` catches those.
+ *
+ * Such an error is logged, and ends no attempt. Its asynchronous context is only a hint: a shared queue or connection runs the
+ * callbacks of one job in the context of another, or in none.
  *
  * @module
  */
-import { Cause, Clock, Context, Deferred, Effect, Fiber, type Scope } from "effect"
+import { Cause, Clock, Context, Effect, Fiber, References, type Scope } from "effect"
 import { builtin } from "../../internal/builtin.ts"
+import { InvariantViolation } from "../../internal/invariant.ts"
 import { type Callback, wrapEmitters } from "../../internal/private/denoCallbacks.ts"
 import * as Strays from "../../internal/strays.ts"
 import { guardExits } from "../../internal/time/exits.ts"
@@ -18,22 +21,31 @@ type Blame = Strays.Blame
 /** The blames of attempts, and whether their process is a command of Synod. */
 const attempts = new WeakMap<Blame, { readonly isInCommand: boolean }>()
 
-/** How long after its end an attempt may still be the cause of a rejection. */
+/** How long after its end an attempt may still be the cause of an error. */
 const afterwardsMs = 60_000
 
 /** The attempts of this process: how many run, and the latest to begin or end. */
 let running = 0
-let latest: { readonly isRecent: () => boolean; readonly log: Blame } | undefined
+let latest: { readonly isRecent: () => boolean; readonly isInCommand: boolean; readonly log: Blame } | undefined
 
 /** The latest error that has left an event of an attempt. */
 let ofEvent: { readonly error: unknown; readonly blame: Blame } | undefined
 
 const blameOfEvent = (error: unknown): Blame | undefined => ofEvent?.error === error ? ofEvent?.blame : undefined
 
+/** After an exception in Synod's own code, its state is in doubt. In a bundle, all code looks like that. */
+const mayBeOfSynod = (error: unknown): boolean =>
+  error instanceof InvariantViolation ||
+  (error instanceof Error && String(error.stack).includes(import.meta.url.replace(/actors\/jobs\/strays\.[jt]s$/, "")))
+
+/** A process that belongs to the program keeps its own way with exceptions. */
 const fallback: Strays.Fallback = (error, isRejection) => {
-  const mayBeOfJob = isRejection && (running > 0 || latest?.isRecent() === true)
-  return blameOfEvent(error) ?? (mayBeOfJob ? latest?.log : undefined)
+  const known = blameOfEvent(error)
+  if (known !== undefined || latest === undefined || (running === 0 && !latest.isRecent())) return known
+  return isRejection || (latest.isInCommand && !mayBeOfSynod(error)) ? latest.log : undefined
 }
+
+const isInCommand = (context: Context.Context<never>): boolean => Context.get(context, HostCommand) !== undefined
 
 const count = (change: number): Effect.Effect<void> =>
   Effect.map(Effect.context<never>(), (context) => {
@@ -42,9 +54,13 @@ const count = (change: number): Effect.Effect<void> =>
     running += change
     latest = {
       isRecent: () => monotonicMs(clock) < untilMs,
-      log: (error) => Effect.runForkWith(context)(Strays.logRejection(error, "a job")),
+      isInCommand: isInCommand(context),
+      log: (error) => Effect.runForkWith(unnamed(context))(Strays.logStray(error, "a job")),
     }
   })
+
+/** The latest attempt is no more likely than any other to be the cause. */
+const unnamed = Context.add(References.CurrentLogAnnotations, {})
 
 /** The events of sockets and pipes may come in no context, so they count for the attempt that has made their emitter. */
 const traced = (emit: Callback): Callback => {
@@ -61,25 +77,25 @@ const traced = (emit: Callback): Callback => {
 }
 
 /** Thrown in place of ending the process, which has the attempts of other jobs too. */
-export class CalledExit extends Error {
-  /** Its attempt hears of it at once, since the job may catch it. */
-  isReported = false
-
+class CalledExit extends Error {
   constructor() {
     super("a job may not end its process; throw an error in place of the call of exit")
   }
 }
+
+/** `Effect.tryPromise` wraps what its function has thrown. */
+const isOfExit = (error: unknown): boolean =>
+  error instanceof CalledExit || (Cause.isUnknownError(error) && error.cause instanceof CalledExit)
+
+/** Whether an attempt has ended because it called `exit`. */
+export const hasCalledExit = (cause: Cause.Cause<unknown>): boolean => isOfExit(Cause.squash(cause))
 
 /** Nothing can stop an `exit` that was imported by name. Once that has told its listeners, the process must end. */
 let isExiting = false
 
 const refuseExit = (): void => {
   const blame = Strays.currentBlame()
-  if (blame === undefined || !attempts.has(blame) || isExiting) return
-  const error = new CalledExit()
-  blame(error)
-  error.isReported = true
-  throw error
+  if (blame !== undefined && attempts.has(blame) && !isExiting) throw new CalledExit()
 }
 
 /** Otherwise nothing would say why the process has ended. With the job's own exit code, a supervisor might not restart it. */
@@ -145,23 +161,13 @@ const withBlamelessClient = Effect.updateService(ReplicatedClient, (client) => (
   query: (...asked) => blaming(undefined, client.query(...asked)),
 }))
 
-const problemOf = (error: unknown): string =>
-  error instanceof CalledExit
-    ? "the job has called exit"
-    : "an error has escaped from the job; await each promise, and throw in no callback"
+const escaped =
+  "an error has escaped from this job, or from one that shares a queue or a connection with it; await each promise, and throw in no callback"
 
-/** Runs an attempt, which dies of the first error that escapes from it. Those that come after its end are logged. */
+/** Runs an attempt, and logs the errors that escape from it, also after its end. */
 export const containing = <A, E, R>(attempt: Effect.Effect<A, E, R>): Effect.Effect<A, E, R | ReplicatedClient> =>
   Effect.contextWith((context: Context.Context<never>) => {
-    const escaped = Deferred.makeUnsafe<never>()
-    const blame: Blame = (error) => {
-      if (error instanceof CalledExit && error.isReported) return
-      Effect.runForkWith(context)(Effect.logError(problemOf(error), Cause.die(error)))
-      Deferred.doneUnsafe(escaped, Effect.die(error))
-    }
-    attempts.set(blame, { isInCommand: Context.get(context, HostCommand) !== undefined })
-    const contained = Effect.raceFirst(blaming(blame, withBlamelessClient(attempt)), Deferred.await(escaped))
-    // An attempt may call exit and end before the race has begun.
-    const checked = Effect.tap(contained, () => Deferred.isDoneUnsafe(escaped) ? Deferred.await(escaped) : Effect.void)
-    return Effect.acquireUseRelease(count(1), () => checked, () => count(-1))
+    const blame: Blame = (error) => void Effect.runForkWith(context)(Effect.logError(escaped, Cause.die(error)))
+    attempts.set(blame, { isInCommand: isInCommand(context) })
+    return Effect.acquireUseRelease(count(1), () => blaming(blame, withBlamelessClient(attempt)), () => count(-1))
   })

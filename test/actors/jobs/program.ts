@@ -16,9 +16,16 @@ const fail = (text: string) => {
 /** A pool fails its promises in a context of its own. */
 const pooled: Array<(error: Error) => void> = []
 
+/** A connection calls back in a context of its own. */
+const replies: Array<() => void> = []
+
+/** A queue runs the next task in the context of the one that ends. */
+const queued: Array<() => void> = []
+
 const bugs: Record<string, (text: string) => unknown> = {
   promise: (text) => void Promise.resolve(text).then(fail),
   pool: () => void new Promise((_, reject) => pooled.push(reject)),
+  connection: (text) => replies.push(() => fail(text)),
   timeout: (text) => setTimeout(fail, 1, text),
   immediate: (text) => setImmediate(fail, text),
   imported: (text) => setNodeTimeout(fail, 1, text),
@@ -37,9 +44,9 @@ const Task = Job.make("Task", {
     if (text === "exits") return exit(1)
     if (text === "exits with 0") return exit(0)
     if (text === "exits by process") return process.exit(1)
-    if (text === "exits by Deno") {
-      return yield* Effect.ignore(Effect.tryPromise(() => Promise.resolve(3).then(Deno.exit)))
-    }
+    if (text === "exits by Deno") return yield* Effect.tryPromise(() => Promise.resolve(3).then(Deno.exit))
+    if (text === "queues") return void queued.push(() => void Promise.resolve(text).then(fail))
+    if (text === "innocent") return yield* Effect.andThen(Effect.sync(() => queued.pop()?.()), Effect.sleep(100))
     if (text === "exits in a timer") return yield* Effect.callback(() => void setTimeout(() => process.exit(1), 1))
     if (text === "hangs") bugs.blocks?.(text)
     if (text === "hangs later") return void setTimeout(() => bugs.blocks?.(text), 1)
@@ -78,6 +85,9 @@ if (import.meta.main) {
   // An error that has nothing to do with any job.
   process.on("SIGUSR2", () => setTimeout(fail, 1, "unrelated"))
   setInterval(() => pooled.pop()?.(new Error("the pool has closed")), 50).unref()
+  setInterval(() => replies.pop()?.(), 50).unref()
+  // An exception in Synod's own code.
+  process.on("SIGWINCH", () => setTimeout(() => Actor.make("", undefined as never), 1))
   if (process.env.OWN_PORT) Deno.listen({ hostname: "127.0.0.1", port: Number(process.env.OWN_PORT) })
   main({ services: process.env.OPEN ? [boss, door] : [boss] })
 }

@@ -20,18 +20,29 @@ const startNode = async (env: Record<string, string> = {}) => {
   return { node, address, give: (text: string) => giveAt(address, text) }
 }
 
-it("an error that escapes from an attempt ends its job, and any other still ends the node", async () => {
+it("an error that escapes from an attempt is logged, and one from Synod's own code still ends the node", async () => {
   const { give, node } = await startNode()
   for (const bug of ["promise", "timeout", "immediate", "imported", "signal", "socket", "pipe", "event"]) {
     await give(bug)
-    await node.printed(new RegExp(`${bug}: .*${bug}`))
+    await node.printed(new RegExp(`Error: .*${bug}`))
   }
+  expect(node.lines.filter((line) => line.includes("has escaped from this job"))).toHaveLength(8)
   await give("pool")
-  await node.printed(/it may belong to a job/)
-  await give("waits")
-  await node.printed(/attempt 1 at waits/)
-  expect(await node.stop("SIGUSR2")).toBe(1)
-  expect(node.lines.join("\n")).toMatch(/Uncaught Error: unrelated/)
+  await node.printed(/the pool has closed/)
+  await give("connection")
+  await node.printed(/Error: connection/)
+  expect(node.lines.filter((line) => line.includes("it may belong to a job"))).toHaveLength(2)
+  expect(await node.stop("SIGWINCH")).toBe(1)
+  expect(node.lines.join("\n")).toMatch(/Uncaught TypeError/)
+})
+
+it("a job succeeds although a shared queue has run the bug of another in its context", async () => {
+  const { give, node } = await startNode()
+  await give("queues")
+  await node.printed(/queues: done/)
+  await give("innocent")
+  await node.printed(/innocent: done/)
+  expect(node.lines.join("\n")).toMatch(/Error: queues/)
 })
 
 it("an error that escapes from a handler is logged, and any other exception still ends the node", async () => {
@@ -42,7 +53,7 @@ it("an error that escapes from a handler is logged, and any other exception stil
   }
   expect(node.lines.filter((line) => /a defect in .*Boss.Slip, .*has escaped/.test(line))).toHaveLength(3)
   await give("handler pool")
-  await node.printed(/nobody awaits it/)
+  await node.printed(/nobody awaits or catches this error/)
   expect(await node.stop("SIGUSR2")).toBe(1)
   expect(node.lines.join("\n")).toMatch(/Uncaught Error: unrelated/)
 })
@@ -74,7 +85,7 @@ it("a node without workers says so, and synod work takes its jobs, and gives the
   const { id } = JSON.parse((await output(program, ["messages", "list", "--all", "--json", "--nodes", address])).out)
   expect((await output(program, ["messages", "retry", id, "--nodes", address])).err).toContain("needs no retry")
   await first.stop("SIGTERM")
-  expect(first.lines.join("\n")).toMatch(/an error has escaped from the job/)
+  expect(first.lines.join("\n")).toMatch(/an error has escaped from this job/)
   const listed = JSON.parse((await output(program, ["messages", "list", "--all", "--json", "--nodes", address])).out)
   expect(listed).toMatchObject({ kind: "job", attempts: 1, error: null })
   run(["work", "Task", "--nodes", address], {}, program)
@@ -140,10 +151,12 @@ it("a worker without the token hears of that also if the open actor has the job"
 it("a job that calls exit is lost three times, and the attempt beside it goes on", async () => {
   const { give, node } = await startNode()
   await give("waits")
-  for (const text of ["exits by process", "exits by Deno", "exits in a timer"]) {
+  for (const text of ["exits by process", "exits by Deno"]) {
     await give(text)
     await node.printed(new RegExp(`${text}: the job was lost 3 times; attempt 3 has called exit`))
   }
+  await give("exits in a timer")
+  await node.printed(/a job may not end its process/)
   expect(node.lines.filter((line) => line.includes(" at waits"))).toHaveLength(1)
 })
 
