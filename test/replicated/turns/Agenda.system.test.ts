@@ -148,15 +148,16 @@ it.effect("slow rows get nearly all of the time while nothing else waits", () =>
     expect(Math.max(...all.values().map((one) => one.atMs)) - atMs).toBeLessThan(1.15 * 25 * 300)
   }).pipe(on(InTurns)))
 
-it.effect("light rows get slices of 40 ms, but only half of that once an ordinary call has come", () =>
+it.effect("light rows get slices of 40 ms only while all recent calls have sent in bulk", () =>
   Effect.gen(function* () {
     const { Add, Long } = yield* Plain.client
-    const largestBatch = Effect.fnUntraced(function* (name: string) {
-      yield* Add({ chores: many(1000, (at) => chore("many", `${name} ${at}`, 0.2)) })
-      const own = [...(yield* Effect.delay(done, 2000)).values()].filter(({ id }) => id.startsWith(name))
+    const largestBatch = Effect.fnUntraced(function* (name: string, dueMs = 0) {
+      yield* Add({ chores: many(1000, (at) => chore("many", `${name} ${at}`, 0.2, { dueMs })) })
+      const own = [...(yield* Effect.delay(done, dueMs + 2000)).values()].filter(({ id }) => id.startsWith(name))
       return Math.max(...Map.groupBy(own, ({ atMs }) => atMs).values().map(({ length }) => length))
     })
     expect(yield* largestBatch("alone")).toBeCloseTo(200, -1)
+    expect(yield* largestBatch("later", 1500)).toBeCloseTo(100, -1)
     expect(yield* Effect.andThen(Long(), largestBatch("beside"))).toBeCloseTo(100, -1)
   }).pipe(on(InTurns)))
 

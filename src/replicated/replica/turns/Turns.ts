@@ -56,7 +56,11 @@ const searchMs = 300
 /** The least time that quick work gets after a slow run. */
 export const settlingMsAfter = (runMs: number): number => runMs < deposingMs ? 0 : searchMs
 
-/** More calls are expected for this long after an ordinary one. */
+/** An ordinary call needs a quick answer. One that adds due rows in bulk gains more from long slices. */
+export const callKinds = ["ordinary", "bulk"] as const
+export type CallKind = typeof callKinds[number]
+
+/** More calls of a kind are expected for this long after one. */
 const callersMs = 1000
 
 /** The longest that a class gives way to others after a slow run. */
@@ -151,8 +155,7 @@ export class Turns {
   private usualLogMs = Infinity
   /** Whether the log was much slower than usual for the latest full slice of due rows. */
   private wasLogDelayed = false
-  /** When a call last ran that was not itself adding due rows in bulk. */
-  private ordinaryCallMs = -Infinity
+  private readonly calledMs = { ordinary: -Infinity, bulk: -Infinity }
   /** When the latest short try was stopped. */
   private triedMs = -Infinity
   /** Until when a ticket has the turn. */
@@ -210,13 +213,13 @@ export class Turns {
     this.wait(this.accounts[name], restMs)
   }
 
-  noteOrdinaryCall(): void {
-    this.ordinaryCallMs = this.nowMs()
+  noteCall(kind: CallKind): void {
+    this.calledMs[kind] = this.nowMs()
   }
 
-  /** Whether any caller needs a quick answer. Those who add due rows in bulk gain more from long slices. */
-  get expectsCalls(): boolean {
-    return this.nowMs() - this.ordinaryCallMs < callersMs
+  /** Whether a call of this kind has run lately. */
+  expects(kind: CallKind): boolean {
+    return this.nowMs() - this.calledMs[kind] < callersMs
   }
 
   /** How long all runs have counted for together. */

@@ -17,7 +17,7 @@ import type { ServiceInstance } from "../../machine/ServiceInstance.ts"
 import type { Draft, Request } from "../RequestQueue.ts"
 import { lightMs, slowMs } from "../turns/Costs.ts"
 import { nameOfRun } from "../turns/names.ts"
-import { batchSliceMs, sliceMs, type Turns } from "../turns/Turns.ts"
+import { batchSliceMs, type CallKind, callKinds, sliceMs, type Turns } from "../turns/Turns.ts"
 import type { Chosen } from "./Agenda.ts"
 import type { Agendas, Located } from "./Agendas.ts"
 
@@ -68,8 +68,9 @@ export class Slice implements Pace {
   private readonly cut = new Set<ServiceInstance>()
   private readonly usedMs = { calls: 0, due: 0 }
   private readonly dueRuns = { light: 0, heavy: 0 }
-  private readonly expectsCalls: boolean
-  private hasOrdinaryCall = false
+  /** The kinds of its own calls, and of those that have run lately. */
+  private readonly called = new Set<CallKind>()
+  private readonly expected: ReadonlyArray<CallKind>
   /** The size of the due tables before the call that is running, until an ordinary call is found. */
   private rowsBefore = 0
   /** The class whose time is running, and its run if that has begun. */
@@ -89,7 +90,7 @@ export class Slice implements Pace {
     this.with = dependencies
     this.plan = plan
     this.draft = draft
-    this.expectsCalls = dependencies.turns.expectsCalls
+    this.expected = callKinds.filter((kind) => dependencies.turns.expects(kind))
     this.beganMs = this.lapMs = dependencies.turns.nowMs()
   }
 
@@ -170,7 +171,7 @@ export class Slice implements Pace {
   /** Only a caller that sends in bulk waits for its messages. It gains most if they are never stored. */
   sweepsAgain(): boolean {
     const run = this.running?.run
-    return run?.reason._tag === "Call" && this.isLong && this.isBulk(run)
+    return run?.reason._tag === "Call" && !this.serves("ordinary") && this.isBulk(run)
   }
 
   begin(run: Run): void {
@@ -189,7 +190,7 @@ export class Slice implements Pace {
     const canWait = chosen !== undefined && !(reason._tag === "Row" && reason.row === this.resumedRow)
     this.running = { run, runnable, canWait, afterMs: this.lapMs - this.beganMs, ms: 0 }
     this.runs.push(this.running)
-    if (kind === "calls" && !this.hasOrdinaryCall) this.rowsBefore = service.dueWork.rows.size
+    if (kind === "calls" && !this.called.has("ordinary")) this.rowsBefore = service.dueWork.rows.size
     const { crashes, overruns } = this.with.turns
     const refusal = crashes.begin(runnable, run, nameOfWork)
     if (refusal !== undefined && overruns.defectOf(run, nameOfRun) === undefined) {
@@ -217,7 +218,7 @@ export class Slice implements Pace {
       if (turns.overruns.defectOf(run, nameOfRun) === undefined) turns.ran(runnable, ms)
     }
     if (this.draft.requests.length > 0) turns.used("calls", calls)
-    if (this.hasOrdinaryCall) turns.noteOrdinaryCall()
+    for (const kind of this.called) turns.noteCall(kind)
     if (this.rows.size > 0 || due >= batchSliceMs / 2) turns.used("due", due)
     if (this.isFullOfRows) turns.rest("due")
     agendas.settle(this.cut)
@@ -239,7 +240,11 @@ export class Slice implements Pace {
    * other nodes half of their work.
    */
   private get isLong(): boolean {
-    return !this.expectsCalls && !this.hasOrdinaryCall
+    return this.serves("bulk") && !this.serves("ordinary")
+  }
+
+  private serves(kind: CallKind): boolean {
+    return this.called.has(kind) || this.expected.includes(kind)
   }
 
   /** Calls without a time limit are sure to be quick. Their batch is nearly done after a slice, and a second one would cost more. */
@@ -271,7 +276,7 @@ export class Slice implements Pace {
 
   private count({ ms, run }: Timed): void {
     if (run.reason._tag !== "Call") this.dueRuns[ms < lightMs ? "light" : "heavy"]++
-    else this.hasOrdinaryCall ||= !this.isBulk(run)
+    else if (!this.called.has("ordinary")) this.called.add(this.isBulk(run) ? "bulk" : "ordinary")
   }
 
   /** Call it right after the run. */
