@@ -87,11 +87,16 @@ export class LeaderEvaluator extends Evaluator {
     return this.active.services.some((service) => this.hasChanged(service))
   }
 
+  /** Whether a batch could run handlers besides those of its entries. */
+  hasOwnWork({ dateOffsetMs = 0, nowMs }: Batch): boolean {
+    const isDue = this.serviceDue <= Math.max(nowMs, this.nowMs) || this.dateDue <= nowMs + dateOffsetMs
+    return isDue || !this.transactions.waiters.isEmpty
+  }
+
   /** Whether a batch could run a handler that has a time limit. */
-  isTimed({ dateOffsetMs = 0, entries, nowMs }: Batch): boolean {
-    if (this.serviceDue <= Math.max(nowMs, this.nowMs) || this.dateDue <= nowMs + dateOffsetMs) return true
-    return !this.transactions.waiters.isEmpty ||
-      entries.some((entry) =>
+  isTimed(batch: Batch): boolean {
+    return this.hasOwnWork(batch) ||
+      batch.entries.some((entry) =>
         entry._tag === "Call" && entry.service !== TransactionWire.service &&
         this.services.get(entry.service)?.service.procedures.get(entry.procedure)?.timeLimitMs !== Infinity
       )

@@ -119,7 +119,7 @@ export class TimeLimits {
       slice.endLastRun()
       return evaluation
     }
-    const limitMs = this.limitOf(plan)
+    const limitMs = this.limitOf(plan) - (this.hasWholeHold(evaluator, slice) ? slackMs : 0)
     const evaluation = within === undefined ? exempt(run) : Option.getOrUndefined(withPromises(within, limitMs, run))
     if (evaluation === undefined) {
       evaluator.discard()
@@ -156,6 +156,13 @@ export class TimeLimits {
     const mostMs = this.hold?.limitMs ?? briefMs + slackMs
     if (plan._tag === "Quick" || this.hold !== undefined) return mostMs
     return this.isShortTry(plan.runnable) ? shortTryMs : Math.min(this.allowedMs(plan.runnable) + slackMs, mostMs)
+  }
+
+  /** Whether no other run can come before the one that a hold is for. Then it needs no slack, and others wait less. */
+  private hasWholeHold(evaluator: LeaderEvaluator, { draft, hasChosenRows, plan }: Slice): boolean {
+    if (this.hold === undefined || plan._tag === "Quick") return false
+    if (plan._tag === "SlowRow") return evaluator.transactions.waiters.isEmpty
+    return !hasChosenRows && !evaluator.hasOwnWork(draft.batch)
   }
 
   private isShortTry(runnable: Runnable): boolean {
