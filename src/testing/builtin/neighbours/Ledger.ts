@@ -71,9 +71,17 @@ const reasonsIn = Effect.fnUntraced(function* (service: string) {
 
 const repeats = ({ steps }: Errand): boolean => steps.some((step) => step._tag === "Timer" && step.repeats)
 
+/** No node can tell whether a run has ended its process, or a fault has struck again and again during that run. */
+const blamesCrashes = (reason: string): boolean => /the job was lost \d+ times|its node had ended during/.test(reason)
+
 /** The errands of one cluster. */
 export class Ledger {
   readonly #accepted: Array<Given> = []
+  readonly #hasFaults: boolean
+
+  constructor({ hasFaults } = { hasFaults: false }) {
+    this.#hasFaults = hasFaults
+  }
 
   get size(): number {
     return this.#accepted.length
@@ -130,7 +138,8 @@ export class Ledger {
       if (trace !== undefined && trace.times > 1 && !repeats(errand)) {
         wrong.push(`${id} took effect ${trace.times} times`)
       }
-      if (reason !== undefined && fate === "takes effect") open.push(`${id} has not taken effect: ${reason}`)
+      const isExcused = fate !== "takes effect" || (this.#hasFaults && reason !== undefined && blamesCrashes(reason))
+      if (reason !== undefined && !isExcused) open.push(`${id} has not taken effect: ${reason}`)
       else if (reason !== undefined) listed++
       else if (trace === undefined) open.push(`${id} has not taken effect, and is not listed with a reason`)
     }

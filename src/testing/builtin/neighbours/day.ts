@@ -72,7 +72,7 @@ const services = servicesOn({ spin: busyFor, endProcess: Effect.flatten(EndProce
 /** Starts a cluster, and its healthy actors. A process that a job ends starts again, as under a supervisor. */
 const startHouse = Effect.fnUntraced(function* (day: Day, nodes: ReadonlyArray<NodeId>, stage: Stage) {
   const { isCalm, latencyMs, protocol, syncMs } = day
-  const ledger = new Ledger()
+  const ledger = new Ledger({ hasFaults: !isCalm })
   // Faults may end a healthy job's process too often.
   const residents = new Residents(ledger, isCalm ? "takes effect" : "takes effect, or is listed")
   const costs = new RunCosts(new Dice(yield* Random.Random), 0)
