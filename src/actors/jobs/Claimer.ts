@@ -229,14 +229,16 @@ export class Claimer {
   /** It cannot be interrupted, because jobs that were claimed and not begun would count as lost. */
   private claim(line: Line, count: number, wants: Claim["wants"]) {
     return Effect.uninterruptible(Effect.gen({ self: this }, function* () {
-      const { clock, node, runner: { work: { concurrency, name: job } } } = this
+      const { clock, node, runner: { trials, work: { concurrency, name: job } } } = this
       const { feed } = line
       const others = this.lines.filter((other) => other !== line)
       const left = Math.max(0, concurrency - this.takenIn(others))
       const ended = this.endedIn(line)
       const sentMs = monotonicMs(clock)
       line.ends = []
-      const answer = yield* feed.local._claim({ job, count, concurrency: left, wants, after: line.after, ended, node })
+      const skipsLost = trials.headStart.holdsLost
+      const asked = { job, count, concurrency: left, wants, skipsLost, after: line.after, ended, node }
+      const answer = yield* feed.local._claim(asked)
       const leaseOf = (job: Claimed) => new Lease(job, feed.owner, clock, sentMs)
       const excess = answer.jobs.length === 0
         ? 0

@@ -12,6 +12,7 @@
  */
 import { Clock, Effect, Fiber, Latch, Random, Semaphore } from "effect"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
+import { HeadStart } from "./HeadStart.ts"
 import { briefAloneMs, maxStaggerMs, staggerMs } from "./limits.ts"
 import type { Claimed } from "./procedures.ts"
 
@@ -41,6 +42,7 @@ interface OnTrial extends Occupant {
 
 /** The trials of one process, for jobs of all names. */
 export class Trials {
+  readonly headStart: HeadStart
   /** The claims and attempts that are under way. */
   private readonly occupants = new Set<Occupant>()
   private readonly suspects = new Set<OnTrial>()
@@ -60,6 +62,7 @@ export class Trials {
 
   private constructor(clock: Clock.Clock) {
     this.clock = clock
+    this.headStart = new HeadStart(clock)
   }
 
   /** Makes an ordinary claim, once no trial is under way. */
@@ -73,15 +76,16 @@ export class Trials {
       if (this.acquittal !== undefined) yield* this.acquittal
       const own = this.acquittal = acquittal && (yield* Effect.cached(acquittal))
       const leave = Effect.sync(() => this.acquittal === own && (this.acquittal = undefined))
-      return yield* Effect.ensuring(attempt, leave)
+      return yield* Effect.ensuring(this.headStart.during(attempt), leave)
     }))
   }
 
-  /** How long the running suspects stay too young for the next trial to begin. Other jobs go on meanwhile. */
+  /** How long the next trial must wait, for the head start or for suspects that are too young. Other jobs go on meanwhile. */
   untilNextMs(isPrime: boolean): number {
     const oldAtMs = (one: OnTrial) =>
       one.sinceMs + (isPrime || one.isPrime ? Math.min(one.ageMs, maxStaggerMs) : staggerMs)
-    return Math.max(0, ...this.suspects.values().map((one) => oldAtMs(one) - monotonicMs(this.clock)))
+    const waitsMs = this.suspects.values().map((one) => oldAtMs(one) - monotonicMs(this.clock))
+    return Math.max(this.headStart.holdSuspect(), ...waitsMs)
   }
 
   /** Holds a trial, unless it is too early. `begin` claims the suspect, and starts its attempt. */

@@ -89,7 +89,8 @@ function* claim(type: Type, before: Outbox, asked: Claim, call: Call) {
   let length = 0
   const room = roomFor(outbox, asked, call)
   const locked = new Set(asked.ended?.map(({ entry: [actor] }) => actor))
-  const isFree = (job: Outbox.Job) => !locked.has(job.actor) && isFreeIn(call)(job)
+  const isSkipped = ({ progress }: Lifecycle.Begun) => asked.skipsLost === true && progress.isLost === true
+  const isFree = (job: Lifecycle.Begun) => !locked.has(job.actor) && !isSkipped(job) && isFreeIn(call)(job)
   const line = asked.wants === "ready" ? "ready" : lineOfSuspects(outbox, asked.job)
   const jobs: Array<Claimed> = []
   for (let turns = 0; turns < maxJobsPerCall && jobs.length < room; turns++) {

@@ -50,6 +50,8 @@ export const Claim = Schema.Struct({
   concurrency: Schema.Natural,
   /** Whether to take a suspect, and whether that will have its process to itself. */
   wants: Schema.Literals(["ready", "suspect", "suspect alone"]),
+  /** Whether to pass over the actors whose next job was lost. */
+  skipsLost: Schema.optionalKey(Schema.Boolean),
   /** The actor that has had the last turn. */
   after: Schema.String,
   /** The worker's attempts that have ended, but whose reports wait for a lock. They take no room, and their actors get no turn. */

@@ -96,12 +96,12 @@ export const startProcess = Effect.fnUntraced(function* (name: string, service: 
 })
 
 /** Starts such a process again whenever it has ended. */
-export const supervise = (service: ReplicatedService.Any) =>
+export const supervise = (service: ReplicatedService.Any, restartMs = 1000) =>
   Effect.forkChild(
     Effect.forever(
       Effect.flatMap(
         startProcess("supervised", service),
-        ({ ended }) => Effect.andThen(ended, Effect.sleep("1 second")),
+        ({ ended }) => Effect.andThen(ended, Effect.sleep(restartMs)),
       ),
     ),
   )

@@ -34,6 +34,27 @@ for (const seed of [1, 2, 3, 4, 5, 6]) {
   }, { services, seed })
 }
 
+for (const isOfSameName of [false, true]) {
+  const waitsMs: Array<number> = []
+  const note = (text: string) => Effect.map(Clock.currentTimeMillis, (nowMs) => void waitsMs.push(nowMs - Number(text)))
+  const act = (text: string) => text === "bad" ? crash : Effect.delay(note(text), "1 second")
+  const [bad, other] = [probe(act, {}, "Poison"), probe(act)]
+  const services = reporting(untaken(bad.job), untaken(other.job))
+  const title = `jobs of ${isOfSameName ? "its" : "another"} name wait only once for one that always blocks its worker`
+  inCluster(title, function* () {
+    // A process that is blocked comes back only after its leases have ended.
+    yield* Effect.andThen(bad.enqueue(["bad"]), supervise(services[0], 17_000))
+    for (let at = 0; at < 30; at++) {
+      const nowMs = yield* Effect.delay(Clock.currentTimeMillis, "2 seconds")
+      yield* (isOfSameName ? bad : other).enqueue([`${nowMs}`], {}, { ...hall, name: `${at}` })
+    }
+    yield* Effect.sleep("40 seconds")
+    expect(yield* textsOf("ann")).toContain("bad: Lost")
+    expect(waitsMs).toHaveLength(30)
+    expect(Math.max(...waitsMs)).toBeLessThan(22_000)
+  }, { services })
+}
+
 const unheard = probe(() => Effect.never)
 inCluster("without onResult, a job that is lost three times is listed with its attempts and its reason", function* () {
   const { crash, nodes, restart } = yield* TestCluster
