@@ -50,6 +50,7 @@ for (const protocol of ["multi-paxos", "mencius"]) {
       const worker = yield* startProcess("new", room)
       yield* Effect.sleep("2 seconds")
       expect([events, yield* elements]).toMatchObject([[], [{ id, state: "running" }]])
+      expect((yield* All.list({ queue, state: "running" })).jobs).toMatchObject([{ id }])
       yield* Effect.sleep("16 seconds")
       expect(events).toEqual(["begin failing 3", "end failing 3"])
       yield* (yield* source.client)._finish({ entry, id, result: '{"_tag":"Success","success":"old"}', error: null })

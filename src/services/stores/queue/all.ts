@@ -75,7 +75,7 @@ export const count = Effect.fnUntraced(function* (asked: Asked<"Count">) {
 const AtActor = Schema.Tuple([Schema.String, Schema.fromJsonString(Schema.NullOr(Cursor))])
 
 /** Lists the jobs of one service after those of another. */
-export const list = Effect.fnUntraced(function* ({ after, limit = 100, ...filter }: Asked<"List">) {
+const listAll = Effect.fnUntraced(function* ({ after, limit = 100, ...filter }: Asked<"List">) {
   const at = Result.getOrUndefined(Schema.decodeUnknownResult(AtActor)(after))
   const jobs: Array<Job> = []
   if (at === undefined) {
@@ -94,6 +94,13 @@ export const list = Effect.fnUntraced(function* ({ after, limit = 100, ...filter
   }
   return { jobs, next: null }
 })
+
+/** While a worker of an older version runs a job, two services have it. A page shows only the actor's. */
+export const list = (asked: Asked<"List">) =>
+  Effect.map(listAll(asked), ({ jobs, next }) => {
+    const latest = new Map(jobs.map((job) => [JSON.stringify([job.queue, job.id]), job]))
+    return { jobs: [...latest.values()], next }
+  })
 
 /** The service that has a job. While a worker of an older version runs one, both have it, and the actor comes first. */
 const keeperOf = Effect.fnUntraced(function* (named: Named) {
