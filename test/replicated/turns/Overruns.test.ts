@@ -14,11 +14,11 @@ const setUp = () => {
 it("one overrun shortens only the runs of that procedure for that actor, and each further one for twice as long", () => {
   const { clock, overruns } = setUp()
   const allowed = () => [run("ann"), run("bob"), run("ann", "Room.Join")].map((one) => overruns.allowedMs(one))
-  overruns.probations.add({ procedure: "Room.Post" }, "ann")
+  overruns.probations.add(run("ann"), "ann")
   expect(allowed()).toEqual([50, 5000, 5000])
   clock.nowMs = 300_000
   expect(allowed()).toEqual([5000, 5000, 5000])
-  overruns.probations.add({ procedure: "Room.Post" }, "ann")
+  overruns.probations.add(run("ann"), "ann")
   clock.nowMs += 599_999
   expect(allowed()).toEqual([50, 5000, 5000])
 })
@@ -27,9 +27,19 @@ it("after two overruns, only actors for which the procedure has ended keep its t
   const { costs, overruns } = setUp()
   costs.note(run("known"), 90, true)
   costs.note(run("stopped"), 250, false)
-  for (const actor of ["ann", "bob"]) overruns.probations.add({ procedure: "Room.Post" }, actor)
+  for (const actor of ["ann", "bob"]) overruns.probations.add(run(actor), actor)
   expect(["known", "stopped", "new"].map((actor) => overruns.allowedMs(run(actor)))).toEqual([5000, 2500, 2500])
   expect(overruns.allowedMs({ ...run("ann"), allowance: "full" })).toBe(5000)
+})
+
+it("once an actor overruns although its runs had ended, others keep the time limit only after a new run", () => {
+  const { costs, overruns } = setUp()
+  for (const actor of ["ann", "bob", "quick", "again"]) costs.note(run(actor), 1, true)
+  costs.note(run("slow"), 90, true)
+  for (const actor of ["ann", "bob"]) overruns.probations.add(run(actor), actor)
+  costs.note(run("again"), 1, true)
+  costs.note(run("slow"), 250, false)
+  expect(["quick", "slow", "again"].map((actor) => overruns.allowedMs(run(actor)))).toEqual([2500, 2500, 5000])
 })
 
 it("each bystander that is cut short halves the time of the others once, until two minutes have passed", () => {
@@ -99,7 +109,7 @@ it("a burst of endless rows shortens no later row, until one of those overruns t
 
 it("the overrun of a service counts against the payload, and not against the client", () => {
   const { overruns } = setUp()
-  overruns.probations.add({ procedure: "Room.Post" }, culpritOf({ ...run("client"), payload: "endless" }))
+  overruns.probations.add(run("client"), culpritOf({ ...run("client"), payload: "endless" }))
   expect(["endless", "fine"].map((payload) => overruns.allowedMs({ ...run("client"), payload }))).toEqual([50, 5000])
 })
 

@@ -115,12 +115,14 @@ class Trends {
 interface Quick {
   ms: number
   runs: number
+  /** The epoch of its latest run. */
+  endedIn: number
 }
 
 interface Slow {
   readonly ms: number
-  /** Whether any of its runs has ended by itself. */
-  readonly hasEnded: boolean
+  /** The epoch of its latest run that has ended by itself, if any has. */
+  readonly endedIn: number | undefined
   /** The time after which its latest run was stopped, or 0. */
   readonly stoppedMs: number
 }
@@ -133,6 +135,8 @@ class OfProcedure {
   unstoppableRuns = 0
   /** About the longest of the latest slow runs that have ended by themselves. */
   neededMs = 0
+  /** Only a run of this epoch shows that an actor's next one will end. */
+  epoch = 0
   private readonly ofRequests = new Trends()
   private readonly ofDueRows = new Trends()
   /** Two generations, since every call changes them, and evicting one at a time is slow. */
@@ -152,18 +156,20 @@ class OfProcedure {
     return this.quick.get(actor) ?? this.earlier.get(actor)
   }
 
-  hasEnded(actor: string): boolean {
-    return this.slowActors.get(actor)?.hasEnded ?? this.ofActor(actor) !== undefined
+  endedIn(actor: string): number | undefined {
+    return (this.slowActors.get(actor) ?? this.quickOf(actor))?.endedIn
   }
 
   noteActor(actor: string, ms: number, stoppedMs: number): void {
+    const { epoch } = this
     if (ms >= slowMs) {
-      return this.slowActors.set(actor, { ms, stoppedMs, hasEnded: stoppedMs === 0 || this.hasEnded(actor) })
+      return this.slowActors.set(actor, { ms, stoppedMs, endedIn: stoppedMs === 0 ? epoch : this.endedIn(actor) })
     }
     if (!this.slowActors.isEmpty) this.slowActors.delete(actor)
-    const quick = this.quickOf(actor) ?? { ms, runs: 0 }
+    const quick = this.quickOf(actor) ?? { ms, runs: 0, endedIn: epoch }
     quick.ms = quick.runs >= calmRuns && quick.ms < lightMs ? Math.min(ms, nextAtMost(quick.ms)) : ms
     quick.runs++
+    quick.endedIn = epoch
     if (this.quick.set(actor, quick).size < maxRemembered) return
     this.earlier = this.quick
     this.quick = new Map()
@@ -220,7 +226,13 @@ export class Costs {
 
   /** Whether a recent run of this procedure for this actor has ended by itself. */
   hasEnded({ actor, procedure }: Named): boolean {
-    return this.procedures.get(procedure)?.hasEnded(actor) === true
+    const known = this.procedures.get(procedure)
+    return known !== undefined && known.endedIn(actor) === known.epoch
+  }
+
+  /** From now on, the runs of a procedure that have ended so far say nothing about the next ones. */
+  doubtEnded(procedure: string): void {
+    this.changing(procedure).epoch++
   }
 
   /** The time that the slow runs of a procedure have needed lately; 0 if none has ended. */

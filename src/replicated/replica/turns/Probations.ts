@@ -4,6 +4,7 @@
  * - Its own actor gets only a short time for that procedure.
  * - Once a second actor overruns, *bystanders* get half of the time limit: the actors for which this node has not seen the procedure
  *   end. Each one that is cut short halves that again. So any number of them cost others about one more limit, and brief tries.
+ * - If the node had seen it end for the culprit too, as for any live query, then only later runs count.
  * - Calls, due rows and the retries of stopped rows count separately. Rows are spared if they differ from all culprits: see
  *   `Culprits.ts`.
  *
@@ -91,7 +92,7 @@ export class Probations {
   }
 
   /** Notes that a run has had its whole time limit. `culprit` is the result of `culpritOf`. */
-  add(run: Grouped, culprit: string): void {
+  add(run: Grouped & Pick<Runnable, "actor">, culprit: string): void {
     const name = `${run.procedure} ${culprit}`
     const group = groupOf(run)
     if (run.isDue) this.culprits.add(run)
@@ -102,6 +103,7 @@ export class Probations {
     const last = this.ofGroups.get(group)
     if (last?.culprit === culprit && !run.isRetry) return
     this.ofGroups.set(group, { ...this.after(last, run.isRetry ? ofRetries : ofProcedure), culprit })
+    if (this.lasts(this.ofGroups.get(group)) && this.costs.hasEnded(run)) this.costs.doubtEnded(run.procedure)
   }
 
   /** Notes that a bystander has used up its shorter time. */
