@@ -8,7 +8,7 @@
  * @module
  */
 import type { AsyncLocalStorage } from "node:async_hooks"
-import { Cause, Effect, type Scope } from "effect"
+import { Cause, Effect, Result, type Scope } from "effect"
 import { builtin, hasBuiltins } from "./builtin.ts"
 import { type Callback, wrapTimers } from "./private/denoCallbacks.ts"
 
@@ -38,13 +38,45 @@ export const addFallback = (fallback: Fallback): () => void => {
   return () => void fallbacks.delete(fallback)
 }
 
+const blameFor = (error: unknown, isRejection: boolean): Blame | undefined =>
+  currentBlame() ?? Array.from(fallbacks, (find) => find(error, isRejection)).findLast(Boolean)
+
+/** Unlike `instanceof`, this runs no code of the value. */
+export const isError = (value: unknown): value is Error => builtin("node:util").types.isNativeError(value)
+
+/** Any value can escape, and a throw while it is printed would end the process after all. */
+const printable = (value: unknown, how: string): Error => {
+  const { inspect } = builtin("node:util")
+  const made = Result.try(() => {
+    const text = inspect(value)
+    return isError(value) && typeof value.message === "string" ? value : new Error(`${how} ${text}`)
+  })
+  return Result.getOrElse(made, () => new Error(`${how} a value that cannot be printed`))
+}
+
+const [thrown, rejected] = ["a callback has thrown", "a promise has failed with"]
+
 /** A listener for uncaught exceptions would keep all of them from ending the process. So there is one only for a blamed error. */
 const monitor = (error: unknown, origin: string): void => {
-  const blame = currentBlame() ??
-    Array.from(fallbacks, (find) => find(error, origin === "unhandledRejection")).findLast(Boolean)
+  const isRejection = origin === "unhandledRejection"
+  const blame = blameFor(error, isRejection)
   if (blame === undefined) return
   builtin("node:process").once("uncaughtException", () => {})
-  blame(error)
+  blame(printable(error, isRejection ? rejected : thrown))
+}
+
+/** Before Deno shows a rejection to the monitor, it turns any other value than an error into a text. That may throw. */
+const hearRejections = (): () => void => {
+  const listener = (event: Event): void => {
+    const isHandled = event.defaultPrevented || builtin("node:process").listenerCount("unhandledRejection") > 0
+    if (isHandled || !("reason" in event) || isError(event.reason)) return
+    const blame = blameFor(event.reason, true)
+    if (blame === undefined) return
+    event.preventDefault()
+    blame(printable(event.reason, rejected))
+  }
+  addEventListener("unhandledrejection", listener)
+  return () => removeEventListener("unhandledrejection", listener)
 }
 
 /** Deno leaves the context of a timer before it reports what that has thrown. */
@@ -55,7 +87,7 @@ const guarded = (callback: Callback): Callback => {
     try {
       return Reflect.apply(callback, this, given)
     } catch (error) {
-      blame(error)
+      blame(printable(error, thrown))
     }
   }
 }
@@ -80,7 +112,8 @@ export const catchStrays: Effect.Effect<void, never, Scope.Scope> = sharedHooks(
   if (!hasBuiltins) return []
   storage ??= new (builtin("node:async_hooks").AsyncLocalStorage)()
   const process = builtin("node:process").on("uncaughtExceptionMonitor", monitor)
-  return [() => process.off("uncaughtExceptionMonitor", monitor), ..."Deno" in globalThis ? wrapTimers(guarded) : []]
+  const ofDeno = "Deno" in globalThis ? [...wrapTimers(guarded), hearRejections()] : []
+  return [() => process.off("uncaughtExceptionMonitor", monitor), ...ofDeno]
 })
 
 /** Logs an error without a known cause. `suspect` says what may have caused it. */

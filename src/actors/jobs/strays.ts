@@ -34,9 +34,10 @@ let ofEvent: { readonly error: unknown; readonly blame: Blame } | undefined
 const blameOfEvent = (error: unknown): Blame | undefined => ofEvent?.error === error ? ofEvent?.blame : undefined
 
 /** After an exception in Synod's own code, its state is in doubt. In a bundle, all code looks like that. */
-const mayBeOfSynod = (error: unknown): boolean =>
-  error instanceof InvariantViolation ||
-  (error instanceof Error && String(error.stack).includes(import.meta.url.replace(/actors\/jobs\/strays\.[jt]s$/, "")))
+const mayBeOfSynod = (error: unknown): boolean => {
+  const sources = import.meta.url.replace(/actors\/jobs\/strays\.[jt]s$/, "")
+  return Strays.isError(error) && (error instanceof InvariantViolation || String(error.stack).includes(sources))
+}
 
 /** A process that belongs to the program keeps its own way with exceptions. */
 const fallback: Strays.Fallback = (error, isRejection) => {

@@ -13,6 +13,12 @@ const fail = (text: string) => {
   throw new Error(text)
 }
 
+const revoked = () => {
+  const { proxy, revoke } = Proxy.revocable({}, {})
+  revoke()
+  return proxy
+}
+
 /** A pool fails its promises in a context of its own. */
 const pooled: Array<(error: Error) => void> = []
 
@@ -25,6 +31,14 @@ const queued: Array<() => void> = []
 const bugs: Record<string, (text: string) => unknown> = {
   promise: (text) => void Promise.resolve(text).then(fail),
   pool: () => void new Promise((_, reject) => pooled.push(reject)),
+  bare: () => void Promise.reject(Object.create(null)),
+  symbol: () => void Promise.reject(Symbol()),
+  revoked: () => void Promise.reject(revoked()),
+  unreadable: () => void Promise.reject(Object.defineProperty(new Error(), "message", { get: () => fail("getter") })),
+  thrown: () =>
+    setTimeout(() => {
+      throw revoked()
+    }),
   connection: (text) => replies.push(() => fail(text)),
   timeout: (text) => setTimeout(fail, 1, text),
   immediate: (text) => setImmediate(fail, text),

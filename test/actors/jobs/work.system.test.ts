@@ -58,6 +58,23 @@ it("an error that escapes from a handler is logged, and any other exception stil
   expect(node.lines.join("\n")).toMatch(/Uncaught Error: unrelated/)
 })
 
+it.for(["job", "handler"])("a value without a text that escapes from a %s is logged too", async (place) => {
+  const { give, node } = await startNode()
+  const texts = {
+    bare: /failed with \[Object: null prototype\]/,
+    symbol: /failed with Symbol\(\)/,
+    revoked: /failed with a value that cannot be printed/,
+    unreadable: /cannot be printed/,
+    thrown: /has thrown a value that cannot be printed/,
+  }
+  for (const [bug, text] of Object.entries(texts)) {
+    await give(place === "job" ? bug : `handler ${bug}`)
+    await node.printed(text)
+  }
+  await give("quick")
+  await node.printed(/quick: done/)
+})
+
 it("a payload whose pattern backtracks for ever gets status 400, and the node goes on", async () => {
   const { address, give, node } = await startNode()
   await give("handler none")
