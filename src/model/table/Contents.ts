@@ -93,7 +93,7 @@ export interface Contents<Row> {
   /** Whether this version can be compared with another version without reading all rows from a store. */
   isNear(other: Contents<Row>): boolean
   /** Visits the rows that differ from a version that is near, in order. */
-  visitDifferences(before: Contents<Row>, visit: Tree.Visit<Key, Row>): void
+  visitDifferences(before: Contents<Row>, visit: Tree.Visit<Key, Row>, isOver?: Tree.IsOver): void
 }
 
 const loadRows = Tree.loader(compare)
@@ -194,9 +194,9 @@ export class InHeap<Row extends Indexed> implements Contents<Row> {
     return other instanceof InHeap
   }
 
-  visitDifferences(before: Contents<Row>, visit: Tree.Visit<Key, Row>): void {
+  visitDifferences(before: Contents<Row>, visit: Tree.Visit<Key, Row>, isOver?: Tree.IsOver): void {
     if (!this.isNear(before)) throw new Error("the other version is not in the heap")
-    Tree.visitDifferences(this.tree, before.tree, compare, visit)
+    Tree.visitDifferences(this.tree, before.tree, compare, visit, isOver)
   }
 
   private index(name: string): Index {

@@ -6,7 +6,7 @@
  */
 import { type Contents, InHeap } from "./Contents.ts"
 import { all, compare, type Key } from "./Key.ts"
-import type { Visit } from "./tree.ts"
+import type { IsOver, Visit } from "./tree.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // The latest changes that have led to a version of a table. Where they reach back to an earlier version, nobody needs to
@@ -236,11 +236,11 @@ export class Rows {
   }
 
   /** Visits each row that differs from another version, or all rows if there is none. It skips the nodes that both share. */
-  visitDifferences(before: Rows | undefined, visit: Visit<Key, Row>): void {
+  visitDifferences(before: Rows | undefined, visit: Visit<Key, Row>, isOver?: IsOver): void {
     const { contents, edit } = this
     if (before === undefined) { for (const [key, row] of this.entries()) visit(key, row, undefined) }
     else if (edit !== undefined && before.edit !== undefined && visitSince(edit, before.edit, visit)) return
-    else if (contents.isNear(before.contents)) contents.visitDifferences(before.contents, visit)
+    else if (contents.isNear(before.contents)) contents.visitDifferences(before.contents, visit, isOver)
     else {
       for (const [[key], now, old] of merged(this.entries(), before.entries(), ([a], [b]) => compare(a, b))) {
         if (now?.[1] !== old?.[1]) visit(key, now?.[1], old?.[1])

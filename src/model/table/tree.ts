@@ -83,6 +83,9 @@ const rank = <K>(node: Node<K>, passes: (key: K) => boolean): number => {
 /** Receives a value that differs between two versions of a tree. It is `undefined` in the one that lacks it. */
 export type Visit<K, V> = (key: K, now: V | undefined, before: V | undefined) => void
 
+/** Whether a visitor has seen enough. It may still get a few more values. */
+export type IsOver = () => boolean
+
 type Level<K, V> = ReadonlyArray<Node<K, V>>
 
 const heightOf = <K>(node: Node<K> | undefined): number => node === undefined ? 0 : 1 + heightOf(node.children?.[0])
@@ -108,7 +111,9 @@ const compareLevels = <K, V>(
   before: Level<K, V>,
   order: (a: K, b: K) => number,
   visit: Visit<K, V>,
+  isOver?: IsOver,
 ): void => {
+  if (isOver?.() === true) return
   if ((now[0] ?? before[0])?.children === undefined) return compareLeaves(now, before, order, visit)
   const ours = joined(now, childrenOf)
   const theirs = joined(before, childrenOf)
@@ -119,13 +124,13 @@ const compareLevels = <K, V>(
     if (
       one !== undefined && other !== undefined && one.keys[one.keys.length - 1] === other.keys[other.keys.length - 1]
     ) {
-      compareLevels([one], [other], order, visit)
+      compareLevels([one], [other], order, visit, isOver)
       continue
     }
     const ourFirst = i
     const theirFirst = j
     for (let side; (side = sideOf(ours[i]?.keys.at(-1), theirs[j]?.keys.at(-1), order)) !== 0;) side < 0 ? i++ : j++
-    compareLevels(ours.slice(ourFirst, i + 1), theirs.slice(theirFirst, j + 1), order, visit)
+    compareLevels(ours.slice(ourFirst, i + 1), theirs.slice(theirFirst, j + 1), order, visit, isOver)
   }
 }
 
@@ -157,6 +162,7 @@ export const visitDifferences = <K, V>(
   before: Tree<K, V>,
   order: (a: K, b: K) => number,
   visit: Visit<K, V>,
+  isOver?: IsOver,
 ): void => {
   let ours: Level<K, V> = [now["_root"]]
   let theirs: Level<K, V> = [before["_root"]]
@@ -164,7 +170,7 @@ export const visitDifferences = <K, V>(
   let taller = heightOf(ours[0]) - heightOf(theirs[0])
   for (; taller > 0; taller--) ours = joined(ours, childrenOf)
   for (; taller < 0; taller++) theirs = joined(theirs, childrenOf)
-  compareLevels(ours, theirs, order, visit)
+  compareLevels(ours, theirs, order, visit, isOver)
 }
 
 /** Visits at most `maxCount` pairs, spread evenly over the tree. */

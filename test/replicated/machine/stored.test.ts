@@ -141,6 +141,15 @@ describe("A stored value", () => {
       versions.push(draft)
     }
   })
+
+  it("stops comparing two versions soon after its visitor has seen enough", () => {
+    const keys = Array.from({ length: 10_000 }, (_, key) => key)
+    const [now, before] = [1, 2].map((data) => Rows.of(header, [...keys], keys.map(() => new Row(data, noKeys, 1, 0))))
+    const found: Array<unknown> = []
+    now!.visitDifferences(before, (key) => found.push(key), () => found.length >= 100)
+    expect(found).toEqual(keys.slice(0, found.length))
+    expect(found.length).toSatisfy((count: number) => count >= 100 && count < 120)
+  })
 })
 
 describe("The compact text", () => {

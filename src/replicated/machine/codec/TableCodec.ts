@@ -31,6 +31,9 @@ const sampledAgain = 8
 /** A sample ends after `sampleMs`, or after two rows that took `slowRowMs`. So does an attempt to build indexes at once. */
 const [sampleMs, slowRowMs] = [20, 1]
 
+/** A follower looks at the changed rows every few seconds, and confirms no write meanwhile. So that ends after this time. */
+const lookAgainMs = 2
+
 /** The time for the rows that one load looks at. The first row may compile its Schema, so it does not count. */
 class Sampling {
   isOver = false
@@ -271,12 +274,17 @@ export class TableCodec implements Codec {
       const position = this.placement.of(row, value, header, context, this.stepsFor(key, row, context))
       for (const name of this.placement.differences(row, position)) found.add(name)
     }
+    let isLate: IsOver | undefined
+    const isOver = () => left === 0 || sampling.isOver || isLate?.() === true
     const look = (key: Key, row: Row | undefined) => {
-      if (row !== undefined && left-- > 0 && !sampling.isOver) sampling.time(() => compareRow(key, row))
+      if (row === undefined || isOver()) return
+      left--
+      sampling.time(() => compareRow(key, row))
+      if (seen !== undefined && context.lent === undefined) isLate ??= context.beginSlice?.(lookAgainMs)
     }
     const count = seen === undefined ? sampledRows : sampledAgain
-    if (rows.ifNear(seen) === undefined) rows.contents.sample(count, look, () => sampling.isOver)
-    else rows.visitDifferences(seen, look)
+    if (rows.ifNear(seen) === undefined) rows.contents.sample(count, look, isOver)
+    else rows.visitDifferences(seen, look, isOver)
     return found
   }
 
