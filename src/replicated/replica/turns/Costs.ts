@@ -32,7 +32,7 @@ const nextAtMost = (lastMs: number): number => 2 * lastMs + lightMs / 16
 const maxRemembered = 1024
 
 /** A burst may mix slow runs with quick ones. So it is over only after this many quick runs in a row. */
-const calmRuns = 32
+export const calmRuns = 32
 
 /** The least that is expected of a new actor, if its procedure cannot be stopped. It is enough to get no brief try. */
 const unstoppableMs = 250
@@ -43,6 +43,11 @@ export type Standing = "new" | "known" | "regular"
 const regularRuns = 3
 
 export type Named = Pick<Runnable, "procedure" | "actor" | "sender" | "cohort" | "isDue">
+
+/** Whether the same is known of two runs. */
+export const areAlike = (a: Named, b: Named): boolean =>
+  a.procedure === b.procedure && a.actor === b.actor && a.sender === b.sender && a.cohort === b.cohort &&
+  a.isDue === b.isDue
 
 /** The times of the latest runs, since the last light one. */
 type Streak = ReadonlyArray<number>
@@ -178,12 +183,12 @@ class OfProcedure {
 
 export class Costs {
   private readonly procedures = new Map<string, OfProcedure>()
-  /** The scheduler asks several times in a row about each run. */
+  /** The scheduler asks several times in a row about each run, and the next is often like it. */
   private latest: { readonly run: Named; readonly ms: number } | undefined
 
   /** The time that a run is expected to take; 0 if nothing is known. */
   of(run: Named): number {
-    if (this.latest?.run !== run) this.latest = { run, ms: this.predict(run) }
+    if (this.latest === undefined || !areAlike(this.latest.run, run)) this.latest = { run, ms: this.predict(run) }
     return this.latest.ms
   }
 

@@ -15,7 +15,7 @@ import type { Prefetcher } from "../../machine/rows/StoredTables.ts"
 import { ofCall, type Runnable } from "../../machine/Runnable.ts"
 import type { ServiceInstance } from "../../machine/ServiceInstance.ts"
 import type { Draft, Request } from "../RequestQueue.ts"
-import { lightMs, slowMs } from "../turns/Costs.ts"
+import { areAlike, calmRuns, lightMs, slowMs } from "../turns/Costs.ts"
 import { nameOfRun } from "../turns/names.ts"
 import { batchSliceMs, type CallKind, callKinds, sliceMs, type Turns } from "../turns/Turns.ts"
 import type { Chosen } from "./Agenda.ts"
@@ -214,14 +214,24 @@ export class Slice implements Pace {
   end(): void {
     this.lap("calls")
     const { usedMs: { calls, due }, with: { agendas, turns } } = this
-    for (const { ms, run, runnable } of this.runs) {
-      if (turns.overruns.defectOf(run, nameOfRun) === undefined) turns.ran(runnable, ms)
-    }
+    this.noteRuns()
     if (this.draft.requests.length > 0) turns.used("calls", calls)
     for (const kind of this.called) turns.noteCall(kind)
     if (this.rows.size > 0 || due >= batchSliceMs / 2) turns.used("due", due)
     if (this.isFullOfRows) turns.rest("due")
     agendas.settle(this.cut)
+  }
+
+  /** In a long series of light runs that are alike, the later ones say nothing new. */
+  private noteRuns(): void {
+    const { turns } = this.with
+    let light: Runnable | undefined
+    let repeats = 0
+    for (const { ms, run, runnable } of this.runs) {
+      repeats = ms < lightMs && light !== undefined && areAlike(light, runnable) ? repeats + 1 : 0
+      light = ms < lightMs ? runnable : undefined
+      if (repeats < calmRuns && turns.overruns.defectOf(run, nameOfRun) === undefined) turns.ran(runnable, ms)
+    }
   }
 
   private choose(service: ServiceInstance): Chosen | undefined {
