@@ -10,7 +10,7 @@
 import type { AsyncLocalStorage } from "node:async_hooks"
 import { Cause, Effect, Result, type Scope } from "effect"
 import { builtin, hasBuiltins } from "./builtin.ts"
-import { type Callback, wrapTimers } from "./private/denoCallbacks.ts"
+import { type Callback, wrapEmitters, wrapTimers } from "./private/denoCallbacks.ts"
 
 /** Takes an error that has escaped. */
 export type Blame = (error: unknown) => void
@@ -38,8 +38,13 @@ export const addFallback = (fallback: Fallback): () => void => {
   return () => void fallbacks.delete(fallback)
 }
 
+/** The latest error that has left an event of a run. */
+let ofEvent: { readonly error: unknown; readonly blame: Blame } | undefined
+
+const blameOfEvent = (error: unknown): Blame | undefined => ofEvent?.error === error ? ofEvent?.blame : undefined
+
 const blameFor = (error: unknown, isRejection: boolean): Blame | undefined =>
-  currentBlame() ?? Array.from(fallbacks, (find) => find(error, isRejection)).findLast(Boolean)
+  currentBlame() ?? blameOfEvent(error) ?? Array.from(fallbacks, (find) => find(error, isRejection)).findLast(Boolean)
 
 /** Unlike `instanceof`, this runs no code of the value. */
 export const isError = (value: unknown): value is Error => builtin("node:util").types.isNativeError(value)
@@ -92,6 +97,35 @@ const guarded = (callback: Callback): Callback => {
   }
 }
 
+/** The events of sockets and pipes may come in no context, so they count for the run that has made their emitter. */
+const traced = (emit: Callback): Callback => {
+  const blame = currentBlame()
+  if (blame === undefined) return emit
+  return function (...given) {
+    try {
+      return Reflect.apply(emit, this, given)
+    } catch (error) {
+      ofEvent = { error, blame }
+      throw error
+    }
+  }
+}
+
+/** Deno calls the listeners of `AbortSignal.timeout` in no context, so a run's signal gets a plain timer. Returns a function that undoes this. */
+const guardSignals = (): () => void => {
+  const original = AbortSignal.timeout
+  const timeout = AbortSignal.timeout = (ms) => {
+    if (currentBlame() === undefined || !(ms >= 0 && ms < 2 ** 31)) return original.call(AbortSignal, ms)
+    const controller = new AbortController()
+    const abort = () => controller.abort(new DOMException("The operation was aborted due to timeout", "TimeoutError"))
+    builtin("node:timers").setTimeout(abort, ms).unref()
+    return controller.signal
+  }
+  return () => {
+    if (AbortSignal.timeout === timeout) AbortSignal.timeout = original
+  }
+}
+
 type Undo = ReadonlyArray<() => void>
 
 /** Changes the process for as long as any scope needs that. */
@@ -115,6 +149,11 @@ export const catchStrays: Effect.Effect<void, never, Scope.Scope> = sharedHooks(
   const ofDeno = "Deno" in globalThis ? [...wrapTimers(guarded), hearRejections()] : []
   return [() => process.off("uncaughtExceptionMonitor", monitor), ...ofDeno]
 })
+
+/** Finds the blame for more kinds of callback on Deno. It replaces functions that other code can see, so not every node has it. */
+export const traceCallbacks: Effect.Effect<void, never, Scope.Scope> = sharedHooks(() =>
+  "Deno" in globalThis ? [wrapEmitters(traced), guardSignals(), () => ofEvent = undefined] : []
+)
 
 /** Logs an error without a known cause. `suspect` says what may have caused it. */
 export const logStray = (error: unknown, suspect: string): Effect.Effect<void> =>

@@ -49,7 +49,7 @@ export const rooms: ReadonlyArray<Room> = [
     pure: true,
   }),
   room("modules of Node", [], {
-    files: /^src\/internal\/(builtin|private\/(deno(Stops|Callbacks)?|runMicrotasks))\.ts$/,
+    files: /^src\/internal\/(builtin|private\/(asyncIds|deno(Stops|Callbacks)?|runMicrotasks))\.ts$/,
   }),
   room("strays", ["modules of Node"], { files: /^src\/internal\/strays\.ts$/ }),
   room("internal/time", ["modules of Node", "strays"]),

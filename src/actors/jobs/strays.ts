@@ -9,7 +9,6 @@
 import { Cause, Clock, Context, Effect, Fiber, References, type Scope } from "effect"
 import { builtin } from "../../internal/builtin.ts"
 import { InvariantViolation } from "../../internal/invariant.ts"
-import { type Callback, wrapEmitters } from "../../internal/private/denoCallbacks.ts"
 import * as Strays from "../../internal/strays.ts"
 import { guardExits } from "../../internal/time/exits.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
@@ -28,11 +27,6 @@ const afterwardsMs = 60_000
 let running = 0
 let latest: { readonly isRecent: () => boolean; readonly isInCommand: boolean; readonly log: Blame } | undefined
 
-/** The latest error that has left an event of an attempt. */
-let ofEvent: { readonly error: unknown; readonly blame: Blame } | undefined
-
-const blameOfEvent = (error: unknown): Blame | undefined => ofEvent?.error === error ? ofEvent?.blame : undefined
-
 /** After an exception in Synod's own code, its state is in doubt. In a bundle, all code looks like that. */
 const mayBeOfSynod = (error: unknown): boolean => {
   const sources = import.meta.url.replace(/actors\/jobs\/strays\.[jt]s$/, "")
@@ -41,8 +35,7 @@ const mayBeOfSynod = (error: unknown): boolean => {
 
 /** A process that belongs to the program keeps its own way with exceptions. */
 const fallback: Strays.Fallback = (error, isRejection) => {
-  const known = blameOfEvent(error)
-  if (known !== undefined || latest === undefined || (running === 0 && !latest.isRecent())) return known
+  if (latest === undefined || (running === 0 && !latest.isRecent())) return undefined
   return isRejection || (latest.isInCommand && !mayBeOfSynod(error)) ? latest.log : undefined
 }
 
@@ -62,20 +55,6 @@ const count = (change: number): Effect.Effect<void> =>
 
 /** The latest attempt is no more likely than any other to be the cause. */
 const unnamed = Context.add(References.CurrentLogAnnotations, {})
-
-/** The events of sockets and pipes may come in no context, so they count for the attempt that has made their emitter. */
-const traced = (emit: Callback): Callback => {
-  const blame = Strays.currentBlame()
-  if (blame === undefined) return emit
-  return function (...given) {
-    try {
-      return Reflect.apply(emit, this, given)
-    } catch (error) {
-      ofEvent = { error, blame }
-      throw error
-    }
-  }
-}
 
 /** Thrown in place of ending the process, which has the attempts of other jobs too. */
 class CalledExit extends Error {
@@ -114,31 +93,19 @@ const hearExit = (): () => void => {
   return () => void process.off("exit", onExit)
 }
 
-/** Deno calls the listeners of `AbortSignal.timeout` in no context, so an attempt's signal gets a plain timer. Returns a function that undoes this. */
-const guardSignals = (): () => void => {
-  const original = AbortSignal.timeout
-  const timeout = AbortSignal.timeout = (ms) => {
-    if (Strays.currentBlame() === undefined || !(ms >= 0 && ms < 2 ** 31)) return original.call(AbortSignal, ms)
-    const controller = new AbortController()
-    const abort = () => controller.abort(new DOMException("The operation was aborted due to timeout", "TimeoutError"))
-    builtin("node:timers").setTimeout(abort, ms).unref()
-    return controller.signal
-  }
-  return () => {
-    if (AbortSignal.timeout === timeout) AbortSignal.timeout = original
-  }
-}
-
 const ownHooks = Strays.sharedHooks(() => [
   Strays.addFallback(fallback),
   guardExits(refuseExit),
   hearExit(),
-  ..."Deno" in globalThis ? [wrapEmitters(traced), guardSignals()] : [],
-  () => latest = ofEvent = undefined,
+  () => latest = undefined,
 ])
 
 /** Catches such errors until the scope closes. */
-export const catchStrays: Effect.Effect<void, never, Scope.Scope> = Effect.andThen(Strays.catchStrays, ownHooks)
+export const catchStrays: Effect.Effect<void, never, Scope.Scope> = Effect.all([
+  Strays.catchStrays,
+  Strays.traceCallbacks,
+  ownHooks,
+], { discard: true })
 
 /** Runs an effect in a fiber whose escaping errors go to `blame`, or to nobody. */
 const blaming = <A, E, R>(blame: Blame | undefined, effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>

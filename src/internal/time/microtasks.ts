@@ -11,6 +11,7 @@ import { Option } from "effect"
 import { builtin, hasBuiltins } from "../builtin.ts"
 import { once } from "../memoize.ts"
 import { runMicrotasks } from "../private/runMicrotasks.ts"
+import { currentBlame, restoreBlame } from "../strays.ts"
 import { type within, withinMore } from "./timeLimit.ts"
 
 /** A task is *isolated* if it has begun with an empty queue. It is *limited* while it runs handlers. */
@@ -22,10 +23,26 @@ let endMs = 0
 /** How long a handler's promises may run after it has used up its own time. */
 const leftoverMs = 250
 
+/** On Node, a `nextTick` callback throws to this caller, and leaves its context behind. From a microtask, its error takes the usual way. */
+const runAll = (): void => {
+  const blame = currentBlame()
+  while (true) {
+    try {
+      runMicrotasks?.()
+      break
+    } catch (error) {
+      queueMicrotask(() => {
+        throw error
+      })
+    }
+  }
+  if (currentBlame() !== blame) restoreBlame(blame)
+}
+
 const drain = (): void => {
   const before = state
   state = "draining"
-  runMicrotasks?.()
+  runAll()
   state = before
 }
 

@@ -11,6 +11,7 @@
 import { Option, Predicate, Result } from "effect"
 import { hasBuiltins } from "../builtin.ts"
 import { memoizeLast } from "../memoize.ts"
+import { markAsyncIds } from "../private/asyncIds.ts"
 import { markGlobals } from "../private/effect.ts"
 import { currentBlame, restoreBlame, withBlame } from "../strays.ts"
 import { guardExits } from "./exits.ts"
@@ -69,6 +70,7 @@ const refuseExit = (): never => {
 
 const attempt = <A>(limitMs: number, run: () => A): Option.Option<A> => {
   const resetGlobals = markGlobals(globalThis)
+  const resetAsyncIds = markAsyncIds()
   const blame = currentBlame()
   const stopMs = performance.now() + limitMs + graceMs
   const { console } = globalThis
@@ -84,6 +86,7 @@ const attempt = <A>(limitMs: number, run: () => A): Option.Option<A> => {
   // After that time, native code may have turned the stop into an error, and the function may have caught it.
   if (ended !== undefined && performance.now() < stopMs) return Option.some(Result.getOrThrow(ended))
   resetGlobals()
+  resetAsyncIds()
   restoreBlame(blame)
   return Option.none()
 }

@@ -47,11 +47,11 @@ it("a job succeeds although a shared queue has run the bug of another in its con
 
 it("an error that escapes from a handler is logged, and any other exception still ends the node", async () => {
   const { give, node } = await startNode({ SYNOD_WORKERS: "none" })
-  for (const bug of ["promise", "timeout", "immediate"]) {
+  for (const bug of ["promise", "timeout", "immediate", "signal", "socket"]) {
     await give(`handler ${bug}`)
     await node.printed(new RegExp(`Error: ${bug}`))
   }
-  expect(node.lines.filter((line) => /a defect in .*Boss.Slip, .*has escaped/.test(line))).toHaveLength(3)
+  expect(node.lines.filter((line) => /a defect in .*Boss.Slip, .*has escaped/.test(line))).toHaveLength(5)
   await give("handler pool")
   await node.printed(/nobody awaits or catches this error/)
   expect(await node.stop("SIGUSR2")).toBe(1)

@@ -98,3 +98,12 @@ it("a function under a limit cannot end the process, and other code still can", 
   within(1, forever)
   expect(process.exit).toBe(exit)
 })
+
+it.for([
+  { bug: "throws", lines: ["Some", "blamed: Error: in a tick", "goes on"] },
+  { bug: "loops", lines: ["None", "goes on"] },
+])("a callback that a handler leaves behind, and that $bug, does not end the process", ({ bug, lines }) => {
+  const main = fileURLToPath(new URL("callbacksMain.ts", import.meta.url))
+  const { status, stdout } = spawnSync(process.execPath, [...argumentsFor(main), bug], { encoding: "utf8" })
+  expect([status, stdout.trim().split("\n").toSorted()]).toEqual([0, lines])
+})
