@@ -1,6 +1,6 @@
 /** The atoms of one client, while one of the actors that they follow does not answer. */
 import { expect, it } from "@effect/vitest"
-import { Effect, Layer, References, type Scope } from "effect"
+import { Effect, Latch, Layer, References, type Scope } from "effect"
 import { AsyncResult, type Atom, AtomRegistry } from "effect/reactivity"
 import { ReplicatedClient } from "@synod/synod"
 import { Atoms } from "@synod/synod/atom"
@@ -64,10 +64,11 @@ test("a call for that partition holds back other answers for two seconds", funct
 
 test("an update stays until its atom is back, if the partition goes down right after the call", function* () {
   const { click, isWaiting, seen } = yield* page
-  const crash = yield* Effect.cached(Effect.provide(at(1, crashAll), yield* Effect.context<TestCluster>()))
-  click(fourth, (key) => Effect.tap(add(key), crash))
+  const crash = Effect.provide(at(1, crashAll), yield* Effect.context<TestCluster>())
+  const down = yield* Latch.make()
+  click(fourth, (key) => Effect.tap(add(key), Effect.andThen(crash, down.open)))
   click(first)
-  yield* Effect.sleep("5 seconds")
+  yield* Effect.andThen(down.await, Effect.sleep("3 seconds"))
   expect([yield* balanceOf(first), isWaiting(first), isWaiting(fourth)]).toEqual([1, false, true])
   click(fourth)
   yield* Effect.andThen(at(1, restartAll), Effect.sleep("8 seconds"))
