@@ -38,7 +38,7 @@ export const addFallback = (fallback: Fallback): () => void => {
   return () => void fallbacks.delete(fallback)
 }
 
-/** The latest error that has left an event of a run. */
+/** The latest error that a run's emitter has thrown. */
 let ofEvent: { readonly error: unknown; readonly blame: Blame } | undefined
 
 const blameOfEvent = (error: unknown): Blame | undefined => ofEvent?.error === error ? ofEvent?.blame : undefined
@@ -70,7 +70,7 @@ const monitor = (error: unknown, origin: string): void => {
   blame(printable(error, isRejection ? rejected : thrown))
 }
 
-/** Before Deno shows a rejection to the monitor, it turns any other value than an error into a text. That may throw. */
+/** If a promise fails with something that is not an error, Deno converts it to a string before it tells the monitor. That may throw. */
 const hearRejections = (): () => void => {
   const listener = (event: Event): void => {
     const isHandled = event.defaultPrevented || builtin("node:process").listenerCount("unhandledRejection") > 0

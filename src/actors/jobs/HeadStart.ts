@@ -10,7 +10,7 @@ import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 /** The longest that lost jobs wait in a new process. */
 const maxMs = 10_000
 
-/** They wait no longer once the process has had no attempt for this long. */
+/** Their wait also ends when the process has been idle for this long. */
 const idleMs = 500
 
 /** The time in which a new process holds back the jobs that are most likely to harm it. */
@@ -32,13 +32,13 @@ export class HeadStart {
     return this.leftMs > 0 && !this.hasSuspect
   }
 
-  /** Notes that a suspect is ready. Returns how long that must wait at least. */
+  /** Notes that a suspect is ready. Returns the least time that it must wait. */
   holdSuspect(): number {
     this.hasSuspect = true
     return this.leftMs
   }
 
-  /** Runs an attempt. Unless the head start is over, it lasts while that runs. */
+  /** Runs an attempt. If that begins during the head start, the process is not idle until it ends. */
   during<A, E, R>(attempt: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
     const enter = Effect.sync(() => this.running++)
     const leave = Effect.sync(() => {

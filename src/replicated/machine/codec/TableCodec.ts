@@ -31,7 +31,7 @@ const sampledAgain = 8
 /** A sample ends after `sampleMs`, or after two rows that took `slowRowMs`. So does an attempt to build indexes at once. */
 const [sampleMs, slowRowMs] = [20, 1]
 
-/** A follower looks at the changed rows every few seconds, and confirms no write meanwhile. So that ends after this time. */
+/** A follower looks at the changed rows every few seconds, and cannot confirm writes meanwhile. So it stops after this time. */
 const lookAgainMs = 2
 
 /** The time for the rows that one load looks at. The first row may compile its Schema, so it does not count. */

@@ -71,7 +71,7 @@ const reasonsIn = Effect.fnUntraced(function* (service: string) {
 
 const repeats = ({ steps }: Errand): boolean => steps.some((step) => step._tag === "Timer" && step.repeats)
 
-/** No node can tell whether a run has ended its process, or a fault has struck again and again during that run. */
+/** To a node, repeated crashes during one run look as if that run had caused them. */
 const blamesCrashes = (reason: string): boolean => /the job was lost \d+ times|its node had ended during/.test(reason)
 
 /** The errands of one cluster. */
