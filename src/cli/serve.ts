@@ -21,7 +21,7 @@ import {
 import type { Settings } from "../serve/settings/settings.ts"
 import { release, Version } from "../serve/version.ts"
 import { parentVariable } from "../serve/WorkerProcess.ts"
-import { logRejections, traceCallbacks } from "../internal/strays.ts"
+import { containProgram } from "../internal/strays/ownProcess.ts"
 import { HostCommand } from "../services/workers.ts"
 import { deployedOf, Extensions } from "./Extensions.ts"
 import { logs } from "./lazyLogs.ts"
@@ -99,14 +99,15 @@ export const serve = Effect.fnUntraced(function* (sources: Sources, command: "se
   const hasHandlers = (yield* Extensions).services.length > 0
   const warnings = [...openTelemetry.warnings, ...hasHandlers ? startWarnings() : []]
   const node = Effect.forEach(warnings, (warning) => Effect.logWarning(warning)).pipe(
-    Effect.andThen(hasHandlers ? Effect.andThen(logRejections, traceCallbacks) : Effect.void),
     Effect.andThen(run({ protocols, settings: own }, openTelemetry)),
     Effect.catchTag("ServerFailed", withVariants),
     Effect.scoped,
   )
   return yield* Effect.gen(function* () {
+    if (hasHandlers) yield* containProgram
     return yield* parent === undefined ? node : (yield* Child).run(settings, parent)
   }).pipe(
+    Effect.scoped,
     Effect.provideService(HostCommand, command),
     withFormat(settings),
     Effect.provide(Layer.provideMerge(telemetryOf(openTelemetry), logger)),

@@ -1,6 +1,7 @@
 import { expect, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { catchStrays, currentBlame, withBlame } from "../../src/internal/strays.ts"
+import { currentBlame, withBlame } from "../../src/internal/strays/blame.ts"
+import { catchStrays } from "../../src/internal/strays/catching.ts"
 import { safely, within } from "../../src/internal/time/timeLimit.ts"
 
 const blame = () => {}

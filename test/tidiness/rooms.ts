@@ -51,7 +51,7 @@ export const rooms: ReadonlyArray<Room> = [
   room("modules of Node", [], {
     files: /^src\/internal\/(builtin|private\/(asyncIds|deno(Stops|Callbacks)?|runMicrotasks))\.ts$/,
   }),
-  room("strays", ["modules of Node"], { files: /^src\/internal\/strays\.ts$/ }),
+  room("strays", ["modules of Node"], { files: /^src\/internal\/strays\// }),
   room("internal/time", ["modules of Node", "strays"]),
   room("encodings", ["modules of Node"], { files: /^src\/internal\/(hashes|structuredText)\.ts$/ }),
   room("closures", ["modules of Node"], { files: /^src\/internal\/closure\.ts$/ }),

@@ -34,7 +34,7 @@ import { paced } from "./pace.ts"
 import type { Claimed, Outcome } from "./procedures.ts"
 import type { Ending } from "./Progress.ts"
 import { Retries, type Verdict } from "./Retries.ts"
-import { catchStrays, containing, hasCalledExit } from "./strays.ts"
+import { catchStraysOfJobs, containing, hasCalledExit } from "./strays.ts"
 import { Trials } from "./Trials.ts"
 import type { Work } from "./Work.ts"
 
@@ -136,7 +136,7 @@ export class Runner {
 
   /** When the scope closes, the attempts are interrupted, and their jobs are free for other workers at once. */
   static readonly make: (work: Work) => Effect.Effect<Runner, never, Scope.Scope> = Effect.fnUntraced(function* (work) {
-    yield* catchStrays
+    yield* catchStraysOfJobs
     // This starts the watching thread now. Starting it with the first attempt would hold up calls.
     yield* Effect.scoped(limitBlocking(work))
     const watch = yield* Effect.cached(Scope.provide(limitLateBlocking, yield* Effect.scope))

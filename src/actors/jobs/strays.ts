@@ -1,5 +1,5 @@
 /**
- * Keeps the errors that escape from attempts from ending their process. `internal/strays.ts` catches those.
+ * Keeps the errors that escape from attempts from ending their process. `internal/strays` catches those.
  *
  * Such an error is logged, and ends no attempt. Its asynchronous context is only a hint: a shared queue or connection runs the
  * callbacks of one job in the context of another, or in none.
@@ -8,14 +8,14 @@
  */
 import { Cause, Clock, Context, Effect, Fiber, References, type Scope } from "effect"
 import { builtin } from "../../internal/builtin.ts"
-import { InvariantViolation } from "../../internal/invariant.ts"
-import * as Strays from "../../internal/strays.ts"
-import { guardExits } from "../../internal/time/exits.ts"
+import { addFallback, type Blame, currentBlame, type Fallback, withBlame } from "../../internal/strays/blame.ts"
+import { catchStrays, logStray } from "../../internal/strays/catching.ts"
+import { guardExits, hearExits } from "../../internal/strays/exits.ts"
+import { sharedHooks } from "../../internal/strays/sharedHooks.ts"
+import { traceCallbacks } from "../../internal/strays/tracing.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import { endedByJobCode, HostCommand } from "../../services/workers.ts"
-
-type Blame = Strays.Blame
 
 /** The blames of attempts, and whether their process is a command of Synod. */
 const attempts = new WeakMap<Blame, { readonly isInCommand: boolean }>()
@@ -25,19 +25,11 @@ const afterwardsMs = 60_000
 
 /** The attempts of this process: how many run, and the latest to begin or end. */
 let running = 0
-let latest: { readonly isRecent: () => boolean; readonly isInCommand: boolean; readonly log: Blame } | undefined
-
-/** After an exception in Synod's own code, its state is in doubt. In a bundle, all code looks like that. */
-const mayBeOfSynod = (error: unknown): boolean => {
-  const sources = import.meta.url.replace(/actors\/jobs\/strays\.[jt]s$/, "")
-  return Strays.isError(error) && (error instanceof InvariantViolation || String(error.stack).includes(sources))
-}
+let latest: { readonly isRecent: () => boolean; readonly log: Blame } | undefined
 
 /** A process that belongs to the program keeps its own way with exceptions. */
-const fallback: Strays.Fallback = (error, isRejection) => {
-  if (latest === undefined || (running === 0 && !latest.isRecent())) return undefined
-  return isRejection || (latest.isInCommand && !mayBeOfSynod(error)) ? latest.log : undefined
-}
+const fallback: Fallback = (_, isRejection) =>
+  isRejection && (running > 0 || latest?.isRecent()) ? latest?.log : undefined
 
 const isInCommand = (context: Context.Context<never>): boolean => Context.get(context, HostCommand) !== undefined
 
@@ -48,8 +40,7 @@ const count = (change: number): Effect.Effect<void> =>
     running += change
     latest = {
       isRecent: () => monotonicMs(clock) < untilMs,
-      isInCommand: isInCommand(context),
-      log: (error) => Effect.runForkWith(unnamed(context))(Strays.logStray(error, "a job")),
+      log: (error) => Effect.runForkWith(unnamed(context))(logStray(error, "a job")),
     }
   })
 
@@ -70,40 +61,31 @@ const isOfExit = (error: unknown): boolean =>
 /** Whether an attempt has ended because it called `exit`. */
 export const hasCalledExit = (cause: Cause.Cause<unknown>): boolean => isOfExit(Cause.squash(cause))
 
-/** Nothing can stop an `exit` that was imported by name. Once that has told its listeners, the process must end. */
-let isExiting = false
-
 const refuseExit = (): void => {
-  const blame = Strays.currentBlame()
-  if (blame !== undefined && attempts.has(blame) && !isExiting) throw new CalledExit()
+  const blame = currentBlame()
+  if (blame !== undefined && attempts.has(blame)) throw new CalledExit()
 }
 
 /** Otherwise nothing would say why the process has ended. With the job's own exit code, a supervisor might not restart it. */
 const onExit = (): void => {
-  isExiting = true
-  const blame = Strays.currentBlame()
+  const blame = currentBlame()
   const attempt = blame && attempts.get(blame)
   if (attempt === undefined) return
   console.error('a job has called exit; "synod queues list" will show its lost attempt')
   if (attempt.isInCommand) builtin("node:process").exitCode = endedByJobCode
 }
 
-const hearExit = (): () => void => {
-  const process = builtin("node:process").on("exit", onExit)
-  return () => void process.off("exit", onExit)
-}
-
-const ownHooks = Strays.sharedHooks(() => [
-  Strays.addFallback(fallback),
+const ownHooks = sharedHooks(() => [
+  addFallback(fallback),
   guardExits(refuseExit),
-  hearExit(),
+  hearExits(onExit),
   () => latest = undefined,
 ])
 
 /** Catches such errors until the scope closes. */
-export const catchStrays: Effect.Effect<void, never, Scope.Scope> = Effect.all([
-  Strays.catchStrays,
-  Strays.traceCallbacks,
+export const catchStraysOfJobs: Effect.Effect<void, never, Scope.Scope> = Effect.all([
+  catchStrays,
+  traceCallbacks,
   ownHooks,
 ], { discard: true })
 
@@ -111,12 +93,11 @@ export const catchStrays: Effect.Effect<void, never, Scope.Scope> = Effect.all([
 const blaming = <A, E, R>(blame: Blame | undefined, effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
   Effect.acquireUseRelease(
     Effect.contextWith((context: Context.Context<R>) =>
-      Effect.sync(() => Strays.withBlame(blame, () => Effect.runForkWith(context)(effect)))
+      Effect.sync(() => withBlame(blame, () => Effect.runForkWith(context)(effect)))
     ),
     Fiber.join,
     // An interruption calls the listeners of the fiber's signals.
-    (fiber) =>
-      Effect.andThen(Effect.sync(() => Strays.withBlame(blame, () => fiber.interruptUnsafe())), Fiber.await(fiber)),
+    (fiber) => Effect.andThen(Effect.sync(() => withBlame(blame, () => fiber.interruptUnsafe())), Fiber.await(fiber)),
   )
 
 /** A call may run the code of a whole node, whose errors are not the attempt's. */

@@ -8,6 +8,7 @@ import { Effect, FiberMap, Layer, Queue, Result, Schema } from "effect"
 import { Trials } from "../../actors/jobs/Trials.ts"
 import { worksOf } from "../../actors/jobs/Work.ts"
 import { workerFor } from "../../actors/jobs/worker.ts"
+import { withBlame } from "../../internal/strays/blame.ts"
 import { dependOnParent } from "../../internal/time/stalls.ts"
 import { atClientPort } from "../../replicated/client/Discovery.ts"
 import { make as makeClient, ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
@@ -20,9 +21,12 @@ import { Extensions } from "../Extensions.ts"
 /** Without a node, nobody is left to kill this process if its attempts do not stop. */
 const stopMs = 5000
 
+/** A fiber goes on in the context of whoever has resumed it, and a job may not call `exit`. */
+const exit = (code: number): never => withBlame(undefined, () => process.exit(code))
+
 const disconnection = Effect.callback<void>((resume) => {
   const stop = () => {
-    setTimeout(() => process.exit(1), stopMs)
+    setTimeout(() => exit(1), stopMs)
     resume(Effect.void)
   }
   if (process.connected) process.once("disconnect", stop)
@@ -70,5 +74,5 @@ export const run = (settings: Settings, parent: string) =>
     Effect.raceFirst(disconnection),
     Effect.annotateLogs("node", settings.node),
     // A timer of the program would keep this process alive.
-    Effect.andThen(Effect.sync(() => process.exit(0))),
+    Effect.andThen(Effect.sync(() => exit(0))),
   )

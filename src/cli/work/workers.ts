@@ -8,6 +8,7 @@ import { sourceOf } from "../../actors/jobs/procedures.ts"
 import { type Work, worksOf } from "../../actors/jobs/Work.ts"
 import { workApart } from "../../actors/jobs/worker.ts"
 import { loggers } from "../../internal/logging.ts"
+import { containProgram } from "../../internal/strays/ownProcess.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import { saysNoProcedure } from "../../replicated/wire/wording.ts"
 import { singletonsOf } from "../../serve/services.ts"
@@ -78,6 +79,7 @@ const logOutages = Effect.flatMap(ReplicatedClient, ({ outage }) =>
 export const work = (names: ReadonlyArray<string>, log: keyof typeof loggers) =>
   Effect.gen(function* () {
     const chosen = yield* worksNamed(names)
+    yield* containProgram
     yield* Effect.forkScoped(logOutages)
     yield* checkCluster(chosen)
     yield* Effect.logInfo(`works on ${chosen.map(({ name }) => name).join(", ")}`)

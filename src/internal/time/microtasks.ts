@@ -11,7 +11,7 @@ import { Option } from "effect"
 import { builtin, hasBuiltins } from "../builtin.ts"
 import { once } from "../memoize.ts"
 import { runMicrotasks } from "../private/runMicrotasks.ts"
-import { currentBlame, restoreBlame } from "../strays.ts"
+import { currentBlame, restoreBlame } from "../strays/blame.ts"
 import { type within, withinMore } from "./timeLimit.ts"
 
 /** A task is *isolated* if it has begun with an empty queue. It is *limited* while it runs handlers. */

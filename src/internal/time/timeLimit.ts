@@ -13,8 +13,8 @@ import { hasBuiltins } from "../builtin.ts"
 import { memoizeLast } from "../memoize.ts"
 import { markAsyncIds } from "../private/asyncIds.ts"
 import { markGlobals } from "../private/effect.ts"
-import { currentBlame, restoreBlame, withBlame } from "../strays.ts"
-import { guardExits } from "./exits.ts"
+import { currentBlame, restoreBlame, withBlame } from "../strays/blame.ts"
+import { guardExits, refuseExit } from "../strays/exits.ts"
 import { markUsage } from "./usage.ts"
 import { exempt } from "./stalls.ts"
 import { watch } from "./watchdog.ts"
@@ -63,10 +63,6 @@ const safeConsoleOf = memoizeLast((own: Console) =>
     },
   })
 )
-
-const refuseExit = (): never => {
-  throw new Error("a handler may not end its process; throw an error in place of the call of exit")
-}
 
 const attempt = <A>(limitMs: number, run: () => A): Option.Option<A> => {
   const resetGlobals = markGlobals(globalThis)

@@ -5,7 +5,7 @@
  */
 import { Clock, Effect, FiberSet, Formatter, Metric, type Scope } from "effect"
 import { logSafely } from "../../internal/logging.ts"
-import { currentBlame, withBlame } from "../../internal/strays.ts"
+import { currentBlame, withBlame } from "../../internal/strays/blame.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { safely } from "../../internal/time/timeLimit.ts"
 import type { Evaluator } from "../machine/Evaluator.ts"

@@ -41,6 +41,7 @@ const bugs: Record<string, (text: string) => unknown> = {
     }),
   connection: (text) => replies.push(() => fail(text)),
   timeout: (text) => setTimeout(fail, 1, text),
+  quits: () => setTimeout(() => process.exit(1), 1),
   immediate: (text) => setImmediate(fail, text),
   imported: (text) => setNodeTimeout(fail, 1, text),
   signal: (text) => AbortSignal.timeout(1).addEventListener("abort", () => fail(text)),
@@ -96,8 +97,6 @@ const boss = Actor.implement(Boss, {
 })
 
 if (import.meta.main) {
-  // An error that has nothing to do with any job.
-  process.on("SIGUSR2", () => setTimeout(fail, 1, "unrelated"))
   setInterval(() => pooled.pop()?.(new Error("the pool has closed")), 50).unref()
   setInterval(() => replies.pop()?.(), 50).unref()
   // An exception in Synod's own code.

@@ -31,7 +31,7 @@ it("an error that escapes from an attempt is logged, and one from Synod's own co
   await node.printed(/the pool has closed/)
   await give("connection")
   await node.printed(/Error: connection/)
-  expect(node.lines.filter((line) => line.includes("it may belong to a job"))).toHaveLength(2)
+  expect(node.lines.filter((line) => line.includes("nobody awaits or catches"))).toHaveLength(2)
   expect(await node.stop("SIGWINCH")).toBe(1)
   expect(node.lines.join("\n")).toMatch(/Uncaught TypeError/)
 })
@@ -45,7 +45,7 @@ it("a job succeeds although a shared queue has run the bug of another in its con
   expect(node.lines.join("\n")).toMatch(/Error: queues/)
 })
 
-it("an error that escapes from a handler is logged, and any other exception still ends the node", async () => {
+it("an error that escapes from a handler is logged, also from a shared connection", async () => {
   const { give, node } = await startNode({ SYNOD_WORKERS: "none" })
   for (const bug of ["promise", "timeout", "immediate", "signal", "socket"]) {
     await give(`handler ${bug}`)
@@ -54,8 +54,17 @@ it("an error that escapes from a handler is logged, and any other exception stil
   expect(node.lines.filter((line) => /a defect in .*Boss.Slip, .*has escaped/.test(line))).toHaveLength(5)
   await give("handler pool")
   await node.printed(/nobody awaits or catches this error/)
-  expect(await node.stop("SIGUSR2")).toBe(1)
-  expect(node.lines.join("\n")).toMatch(/Uncaught Error: unrelated/)
+  await give("handler connection")
+  await node.printed(/Error: connection/)
+  expect(await node.stop("SIGWINCH")).toBe(1)
+})
+
+it("a timer of a handler cannot end the node", async () => {
+  const { give, node } = await startNode({ SYNOD_WORKERS: "none" })
+  await give("handler quits")
+  await node.printed(/a handler may not end its process/)
+  await give("handler timeout")
+  await node.printed(/Error: timeout/)
 })
 
 it.for(["job", "handler"])("a value without a text that escapes from a %s is logged too", async (place) => {

@@ -2,7 +2,8 @@
 import process from "node:process"
 import { setImmediate } from "node:timers"
 import { Effect } from "effect"
-import { catchStrays, withBlame } from "../../../src/internal/strays.ts"
+import { withBlame } from "../../../src/internal/strays/blame.ts"
+import { catchStrays } from "../../../src/internal/strays/catching.ts"
 import { finishPromises, isolated, withPromises } from "../../../src/internal/time/microtasks.ts"
 import { within } from "../../../src/internal/time/timeLimit.ts"
 
