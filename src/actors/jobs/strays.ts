@@ -11,6 +11,7 @@ import { builtin } from "../../internal/builtin.ts"
 import { addFallback, type Blame, currentBlame, type Fallback, withBlame } from "../../internal/strays/blame.ts"
 import { catchStrays, logStray } from "../../internal/strays/catching.ts"
 import { guardExits, hearExits } from "../../internal/strays/exits.ts"
+import { bypassListeners } from "../../internal/strays/listeners.ts"
 import { sharedHooks } from "../../internal/strays/sharedHooks.ts"
 import { traceCallbacks } from "../../internal/strays/tracing.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
@@ -86,6 +87,7 @@ const ownHooks = sharedHooks(() => [
 export const catchStraysOfJobs: Effect.Effect<void, never, Scope.Scope> = Effect.all([
   catchStrays,
   traceCallbacks,
+  bypassListeners,
   ownHooks,
 ], { discard: true })
 

@@ -7,7 +7,7 @@
 import { Cause, Effect, Result, type Scope } from "effect"
 import { builtin, hasBuiltins } from "../builtin.ts"
 import { type Callback, wrapTimers } from "../private/denoCallbacks.ts"
-import { blameFor, currentBlame, trackBlames } from "./blame.ts"
+import { type Blame, blameFor, currentBlame, trackBlames } from "./blame.ts"
 import { sharedHooks } from "./sharedHooks.ts"
 
 /** Unlike `instanceof`, this runs no code of the value. */
@@ -25,12 +25,18 @@ const printable = (value: unknown, how: string): Error => {
 
 const [thrown, rejected] = ["a callback has thrown", "a promise has failed with"]
 
+export const reportRejection = (blame: Blame, reason: unknown): void => blame(printable(reason, rejected))
+
+/** The listener that keeps one exception from ending the process. */
+export const goOn = (): void => {}
+
 /** A listener for uncaught exceptions would keep all of them from ending the process. So there is one only for a blamed error. */
 const monitor = (error: unknown, origin: string): void => {
   const isRejection = origin === "unhandledRejection"
   const blame = blameFor(error, isRejection)
   if (blame === undefined) return
-  builtin("node:process").once("uncaughtException", () => {})
+  const process = builtin("node:process")
+  if (process.listenerCount("uncaughtException") === 0) process.once("uncaughtException", goOn)
   blame(printable(error, isRejection ? rejected : thrown))
 }
 
@@ -42,7 +48,7 @@ const hearRejections = (): () => void => {
     const blame = blameFor(event.reason, true)
     if (blame === undefined) return
     event.preventDefault()
-    blame(printable(event.reason, rejected))
+    reportRejection(blame, event.reason)
   }
   addEventListener("unhandledrejection", listener)
   return () => removeEventListener("unhandledrejection", listener)

@@ -6,13 +6,13 @@
 import type { Effect, Scope } from "effect"
 import { builtin } from "../builtin.ts"
 import { type Callback, wrapEmitters } from "../private/denoCallbacks.ts"
-import { addFallback, type Blame, currentBlame, type Fallback } from "./blame.ts"
+import { addFallback, type Blame, currentBlame } from "./blame.ts"
 import { sharedHooks } from "./sharedHooks.ts"
 
 /** The latest error that a run's emitter has thrown. */
 let ofEvent: { readonly error: unknown; readonly blame: Blame } | undefined
 
-const blameOfEvent: Fallback = (error) => ofEvent?.error === error ? ofEvent?.blame : undefined
+export const blameOfEvent = (error: unknown): Blame | undefined => ofEvent?.error === error ? ofEvent?.blame : undefined
 
 /** The events of sockets and pipes may come in no context, so they count for the run that has made their emitter. */
 const traced = (emit: Callback): Callback => {

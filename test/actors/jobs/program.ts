@@ -40,6 +40,13 @@ const bugs: Record<string, (text: string) => unknown> = {
       throw revoked()
     }),
   connection: (text) => replies.push(() => fail(text)),
+  kept: (text) => {
+    const error = new Error(text)
+    replies.push(() => {
+      throw error
+    })
+  },
+  misuse: () => replies.push(() => Actor.make("", undefined as never)),
   timeout: (text) => setTimeout(fail, 1, text),
   quits: () => setTimeout(() => process.exit(1), 1),
   immediate: (text) => setImmediate(fail, text),
@@ -100,7 +107,11 @@ if (import.meta.main) {
   setInterval(() => pooled.pop()?.(new Error("the pool has closed")), 50).unref()
   setInterval(() => replies.pop()?.(), 50).unref()
   // An exception in Synod's own code.
-  process.on("SIGWINCH", () => setTimeout(() => Actor.make("", undefined as never), 1))
+  process.on("SIGWINCH", () => setTimeout(Actor.make as () => void, 1))
+  if (process.env.LISTENS) {
+    process.on("uncaughtException", () => process.exit(1))
+    process.on("unhandledRejection", (reason) => fail(`${reason}`))
+  }
   if (process.env.OWN_PORT) Deno.listen({ hostname: "127.0.0.1", port: Number(process.env.OWN_PORT) })
   main({ services: process.env.OPEN ? [boss, door] : [boss] })
 }

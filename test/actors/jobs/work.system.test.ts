@@ -59,6 +59,27 @@ it("an error that escapes from a handler is logged, also from a shared connectio
   expect(await node.stop("SIGWINCH")).toBe(1)
 })
 
+it.for(["", "handler "])("an error of the program is only logged although Synod is on its stack: %s", async (place) => {
+  const { give, node } = await startNode()
+  await give(`${place}kept`)
+  await node.printed(/Error: kept/)
+  await give(`${place}misuse`)
+  await node.printed(/TypeError/)
+  await give("quick")
+  await node.printed(/quick: done/)
+})
+
+it.for(["", "handler "])("the program's listeners for uncaught errors hear none of a run: %s", async (place) => {
+  const { give, node } = await startNode({ LISTENS: "yes" })
+  for (const bug of ["promise", "timeout", "pipe"]) {
+    await give(`${place}${bug}`)
+    await node.printed(new RegExp(`Error: ${bug}`))
+  }
+  await give("quick")
+  await node.printed(/quick: done/)
+  expect(await node.stop("SIGWINCH")).toBe(1)
+})
+
 it("a timer of a handler cannot end the node", async () => {
   const { give, node } = await startNode({ SYNOD_WORKERS: "none" })
   await give("handler quits")
