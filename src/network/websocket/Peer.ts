@@ -120,22 +120,25 @@ const maxDelayMs = 25
  */
 const idleMs = 2
 
+/** After so many were replaced in a row, the next probably will be too. A longer wait saves a timer of the host for most writes. */
+const steady = { replaced: 16, idleMs: 10 }
+
 /** A timer that runs once at a time. */
 interface Delay {
   /** Starts the delay unless it is running. */
-  readonly start: () => void
+  readonly start: (delayMs: number) => void
   /** Ends the delay without a call to `onEnd`. */
   readonly cancel: () => void
 }
 
-const makeDelay = (timers: Timers, delayMs: number, onEnd: () => void): Delay => {
+const makeDelay = (timers: Timers, onEnd: () => void): Delay => {
   let stop: (() => void) | undefined
   const end = () => {
     stop = undefined
     onEnd()
   }
   return {
-    start: () => stop ??= timers.after(delayMs, end),
+    start: (delayMs) => stop ??= timers.after(delayMs, end),
     cancel: () => {
       stop?.()
       stop = undefined
@@ -181,6 +184,8 @@ export class Peer {
   private isScheduled = false
   /** A datagram that is sent only if no other goes the same way before `idle` ends. */
   private held: Envelope | undefined
+  /** How many of them were replaced since the last one was sent. */
+  private replaced = 0
   private readonly idle: Delay
   private readonly coalescing: Delay
   private readonly notConnected
@@ -194,11 +199,12 @@ export class Peer {
     this.node = node
     this.shared = shared
     this.queue = new Queue(shared.settings.queuedBytes, shared.settings.queuedDatagrams)
-    this.idle = makeDelay(shared.timers, idleMs, () => {
+    this.idle = makeDelay(shared.timers, () => {
+      this.replaced = 0
       const held = this.hold(undefined)
       if (held !== undefined) this.enqueue(held)
     })
-    this.coalescing = makeDelay(shared.timers, maxDelayMs, () => this.write())
+    this.coalescing = makeDelay(shared.timers, () => this.write())
     this.notConnected = metrics.dropped(node, "NotConnected")
     this.overflowed = metrics.dropped(node, "Overflow")
     this.tooLarge = metrics.dropped(node, "TooLarge")
@@ -255,6 +261,7 @@ export class Peer {
     const held = this.hold(waits ? envelope : undefined)
     if (held !== undefined) {
       if (haveSameRoute(held, envelope)) {
+        this.replaced++
         this.shared.recorder?.({ _tag: "Lost", ...held, why: "another followed soon" })
       } else this.enqueue(held)
     }
@@ -266,7 +273,7 @@ export class Peer {
     const { held } = this
     this.held = envelope
     if (envelope === undefined) this.idle.cancel()
-    else this.idle.start()
+    else this.idle.start(this.replaced < steady.replaced ? idleMs : steady.idleMs)
     return held
   }
 
@@ -286,7 +293,7 @@ export class Peer {
       this.lose(oldest, this.overflowed, "the queue is full")
     }
     if (this.isScheduled || this.isWriting) return
-    if (envelope.unhurried === true && this.queue.mayWait) return this.coalescing.start()
+    if (envelope.unhurried === true && this.queue.mayWait) return this.coalescing.start(maxDelayMs)
     this.isScheduled = true
     queueMicrotask(this.flush)
   }

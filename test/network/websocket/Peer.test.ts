@@ -192,3 +192,22 @@ it.effect("Peer: a message for a quiet moment leaves after 2 ms, without a furth
     yield* pass(1)
     expect(old.frames).toEqual([["when it is quiet"]])
   }))
+
+it.effect("Peer: under steady writes such a message waits 10 ms, and 2 ms again once one has left", () =>
+  Effect.gen(function* () {
+    const { old, pass, say } = yield* connected
+    for (let count = 0; count < 16; count++) {
+      yield* say("decided", { whenQuiet: true })
+      yield* say("accept")
+      old.leave()
+    }
+    old.frames.length = 0
+    yield* say("the last", { whenQuiet: true })
+    yield* pass(9)
+    expect(old.frames).toEqual([])
+    yield* pass(1)
+    old.leave()
+    yield* say("a later one", { whenQuiet: true })
+    yield* pass(2)
+    expect(old.frames).toEqual([["the last"], ["a later one"]])
+  }))
