@@ -186,11 +186,13 @@ export class DueRows {
     return size
   }
 
-  /** Takes a new state. If a table has changed, the next look at the first row costs O(log n) per table. */
-  follow(state: unknown): void {
+  /** Takes a new state. If a table has changed, the next look at the first row costs O(log n) per table. Returns whether one has. */
+  follow(state: unknown): boolean {
     const last = this.state
     this.state = state
-    for (const { path } of this.tables) if (partAt(state, path) !== partAt(last, path)) this.knownFirst = undefined
+    const hasChanged = this.tables.some(({ path }) => partAt(state, path) !== partAt(last, path))
+    if (hasChanged) this.knownFirst = undefined
+    return hasChanged
   }
 
   /** The row that is most overdue, if any. */

@@ -78,6 +78,8 @@ const attempt = <A>(use: () => A): Exit.Exit<A> => {
 export class DueWork<Frame> {
   /** How many due rows the latest batch has handled. */
   handledRows = 0
+  /** Whether nothing was due at the last look, and no change since can have made anything due. Whoever looks sets it. */
+  isIdle = false
   /** While its rows move between partitions, nothing is due. */
   isSuspended = false
   /** When `deadlines` next run, in milliseconds since 1970. Where rows have replaced them, only a snapshot asks. */
@@ -150,7 +152,7 @@ export class DueWork<Frame> {
     if (this.service.deadlines === undefined) return
     const state = this.instance.state()
     const canRun = state.obstacle === undefined
-    this.rows.follow(canRun ? state.value : undefined)
+    if (this.rows.follow(canRun ? state.value : undefined) || this.runsDeadlines) this.isIdle = false
     if (deadline !== undefined || !canRun) this.knownDeadline = deadline ?? undefined
     else this.knownDeadline = this.runsDeadlines ? this.nextDeadline() : "outdated"
   }

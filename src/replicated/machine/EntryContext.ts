@@ -137,7 +137,7 @@ export class EntryContext {
   private retries = 0
   private mayRetry = true
   private isOwnBatch = false
-  private isReading = false
+  isReading = false
   private defaults: Context.Context<never>
   private readonly sealedDefaults: Context.Context<never>
   private readonly olderDefaults: Context.Context<never>

@@ -68,6 +68,8 @@ class ActiveServices {
   }
 }
 
+const isIdle = ({ dueWork }: ServiceInstance): boolean => dueWork.isIdle
+
 /** The outcome of a batch. Only the write set goes to other nodes. */
 export interface Evaluation {
   readonly writeSet: WriteSet
@@ -174,7 +176,7 @@ export abstract class Evaluator extends MachineState {
     const answers: Array<Answer> = []
     for (const entry of entries) {
       // The last call may have made rows due, and this one should wait for them.
-      if (pace !== undefined && answers.length > 0) this.sweep()
+      if (pace !== undefined && answers.length > 0 && !active.services.every(isIdle)) this.sweep()
       if (pace?.takes(answers.length) === false) break
       answers.push(this.answer(entry, head.seed))
       scheduler.wake()
@@ -356,7 +358,7 @@ export abstract class Evaluator extends MachineState {
     const provided = entry.provided && service.service.provided.decode(entry.provided)
     if (typeof provided === "string") return this.unsupported(`in ${where}, ${provided}`)
     // An earlier call of the batch may have made something due.
-    this.runDue(service, seed)
+    if (!isIdle(service)) this.runDue(service, seed)
     const reason = { _tag: "Call", call: entry, procedure } as const
     const frame = this.nextFrame({ service, where, reason }, seed, provided, speculation)
     const decodeAgain = () => Option.getOrThrow(Exit.getSuccess(procedure.payload.decode(payload)))
@@ -373,7 +375,9 @@ export abstract class Evaluator extends MachineState {
   private runDue(service: ServiceInstance, seed: number): void {
     const { pace, runningDue } = this
     if (runningDue.has(service)) return
-    if (service.dueWork.nextMs(this) > this.nowMs && pace?.hasRows(service) !== true) return
+    const { dueWork } = service
+    dueWork.isIdle = dueWork.nextMs(this) > this.nowMs && pace?.hasRows(service) !== true
+    if (dueWork.isIdle) return
     const isNested = runningDue.size > 0
     this.runRows(service, seed, pace && (() => pace.nextRow(service, isNested)))
   }

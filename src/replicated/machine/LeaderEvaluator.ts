@@ -192,6 +192,7 @@ export class LeaderEvaluator extends Evaluator {
       const isSuspended = ownership.suspends(service.service)
       if (isSuspended === service.dueWork.isSuspended) continue
       service.dueWork.isSuspended = isSuspended
+      service.dueWork.isIdle = false
       this.active.add(service)
       if (followed?.own?.mode === "spare") this.upkeep.reopen(service)
     }

@@ -236,13 +236,13 @@ export class ServiceInstance {
       partition: context.partition,
     }
     const call = isolation === undefined ? plain : isolation.callOf(this, plain)
+    const run = (state: unknown, isAgain: boolean) =>
+      context.runToCompletion(() => handle(state, call, isAgain), calls?.dispatch, inherits)
+    // A leader contains a whole batch of write sets at once.
+    const contain = context.isReplayed || context.isReading ? this.surroundings.contain : undefined
     const handled = this.state.passTo(
       this.stateIn(frame),
-      (state, isAgain) =>
-        this.contained(
-          where,
-          () => context.runToCompletion(() => handle(state, call, isAgain), calls?.dispatch, inherits),
-        ),
+      contain === undefined ? run : (state, isAgain) => contain(where, () => run(state, isAgain)),
       (why) => {
         calls?.undo()
         this.surroundings.onCopy(where, why)
@@ -251,11 +251,6 @@ export class ServiceInstance {
     const { met } = this.surroundings.obstacles
     if (met !== undefined) throw new Error(met.why)
     return handled
-  }
-
-  private contained<A>(where: string, run: () => A): A {
-    const { contain } = this.surroundings
-    return contain === undefined ? run() : contain(where, run)
   }
 
   /** The state that the next handler of a call gets. */

@@ -249,8 +249,9 @@ export class Turns {
 
   /** Whether a run needs a turn of its own. One on probation does, because its time limit is shorter than that of a slice. */
   isSlow(runnable: Runnable): boolean {
-    return this.costs.of(runnable) >= slowMs || this.overruns.allowedMs(runnable) < runnable.limitMs ||
-      this.shortTries.hasFailed(runnable)
+    if (this.costs.of(runnable) >= slowMs) return true
+    const { limitMs } = runnable
+    return limitMs < Infinity && (this.overruns.allowedMs(runnable) < limitMs || this.shortTries.hasFailed(runnable))
   }
 
   get longestRunMs(): number {
