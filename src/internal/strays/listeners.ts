@@ -4,6 +4,7 @@
  * @module
  */
 import type { Effect, Scope } from "effect"
+import type { EventEmitter } from "node:events"
 import { builtin } from "../builtin.ts"
 import { currentBlame } from "./blame.ts"
 import { goOn, reportRejection } from "./catching.ts"
@@ -14,8 +15,8 @@ import { blameOfEvent } from "./tracing.ts"
 const intercept = (event: unknown, error: unknown): boolean => {
   if (event !== "uncaughtException" && event !== "unhandledRejection") return false
   const blame = currentBlame() ?? blameOfEvent(error)
-  const listeners: ReadonlyArray<unknown> = builtin("node:process").listeners(event)
-  if (blame === undefined || listeners.every((listener) => listener === goOn)) return false
+  const process: EventEmitter = builtin("node:process")
+  if (blame === undefined || process.listeners(event).every((listener) => listener === goOn)) return false
   if (event === "unhandledRejection") reportRejection(blame, error)
   return true
 }

@@ -107,7 +107,7 @@ if (import.meta.main) {
   setInterval(() => pooled.pop()?.(new Error("the pool has closed")), 50).unref()
   setInterval(() => replies.pop()?.(), 50).unref()
   // An exception in Synod's own code.
-  process.on("SIGWINCH", () => setTimeout(Actor.make as () => void, 1))
+  process.on("SIGWINCH", () => setTimeout(Actor.make as unknown as () => void, 1))
   if (process.env.LISTENS) {
     process.on("uncaughtException", () => process.exit(1))
     process.on("unhandledRejection", (reason) => fail(`${reason}`))
