@@ -4,6 +4,7 @@
  * @module
  */
 import { Cause, Effect } from "effect"
+import { orUnprintable } from "../internal/messageOf.ts"
 import { violated } from "../internal/invariant.ts"
 import * as Table from "../model/Table.ts"
 import type { Stop } from "../replicated/machine/Service.ts"
@@ -84,4 +85,4 @@ export const warn = (
 }
 
 export const reasonOf = (cause: Cause.Cause<unknown>): string =>
-  Cause.prettyErrors(cause).map(({ message }) => message).join()
+  orUnprintable(() => Cause.prettyErrors(cause).map(({ message }) => message).join())

@@ -6,7 +6,7 @@
 import { Cause, type Duration, Effect, Exit, Layer, RcMap, Semaphore } from "effect"
 import { PersistedQueue } from "effect/persistence"
 import { logSafely } from "../internal/logging.ts"
-import { messageOf } from "../internal/messageOf.ts"
+import { messageOf, textOfCause } from "../internal/messageOf.ts"
 import { checkOptions } from "../internal/options.ts"
 import { undecodable } from "../internal/private/effect.ts"
 import type { ReplicatedClient } from "../replicated/mod.ts"
@@ -48,7 +48,7 @@ const report = Effect.fnUntraced(function* (
   const outcome: Failure = unread !== undefined || attempts >= taker.maxAttempts
     ? { _tag: "Failed" }
     : { _tag: "Retry", delayMs: toMs(yield* taker.retryDelay(attempts)) }
-  const reason = Cause.pretty(unread ?? exit.cause).slice(0, maxReasonLength)
+  const reason = textOfCause(unread ?? exit.cause).slice(0, maxReasonLength)
   const fail = orOlder(queues.Fail({ ticket, outcome, reason }), () => settle(outcome))
   yield* retryThroughOutage(Effect.catchTag(fail, "NoRoom", () => settle(outcome)))
 })

@@ -3,9 +3,10 @@
  *
  * @module
  */
-import { Array, Cause, Console, Effect, Logger, type LogLevel, Redactable, References } from "effect"
+import { Array, Console, Effect, Logger, type LogLevel, Redactable, References } from "effect"
 import { builtin, hasBuiltins } from "./builtin.ts"
 import { escape, escapeLines } from "./escape.ts"
+import { textOfCause } from "./messageOf.ts"
 
 type Format = "text" | "json"
 
@@ -26,7 +27,7 @@ const timeOf = (date: Date): string =>
 const text = Logger.make<unknown, void>(({ cause, date, fiber, logLevel, message }) => {
   const parts = [
     ...Array.ensure(message).map(textOf),
-    ...cause.reasons.length === 0 ? [] : [Cause.pretty(cause)],
+    ...cause.reasons.length === 0 ? [] : [textOfCause(cause)],
     ...Object.entries(fiber.getRef(References.CurrentLogAnnotations)).map(([key, value]) => `${key}: ${textOf(value)}`),
   ]
   const spans = fiber.getRef(References.CurrentLogSpans).map(([label, atMs]) => ` ${label}=${date.getTime() - atMs}ms`)

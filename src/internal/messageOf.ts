@@ -1,7 +1,31 @@
+/**
+ * The text of what a program has thrown. That can be any value, and reading it may run the program's code. So nothing here throws.
+ *
+ * @module
+ */
+import { Cause, Formatter, Result } from "effect"
+
+export const unprintable = "its error cannot be printed; look for a getter or a toJSON that throws"
+
+/** Runs code that reads a thrown value. */
+export const orUnprintable = (print: () => string): string => Result.getOrElse(Result.try(print), () => unprintable)
+
+/** A program may have copied the body of an API's error onto its own. */
+const messageIn = ({ message }: { readonly message: unknown }): string =>
+  typeof message === "string" ? message : Formatter.format(message)
+
 /** The message of an `Error`. Any other value is converted to a string. */
-export const messageOf = (thrown: unknown): string => {
-  if (thrown instanceof Error) return thrown.message
-  if (typeof thrown !== "object" || thrown === null || typeof thrown.toString === "function") return String(thrown)
-  // Vitest copies an error's cause into an object without a prototype.
-  return String("message" in thrown ? thrown.message : {})
-}
+export const messageOf = (thrown: unknown): string =>
+  orUnprintable(() => {
+    if (thrown instanceof Error) return messageIn(thrown)
+    if (typeof thrown !== "object" || thrown === null || typeof thrown.toString === "function") return String(thrown)
+    // Vitest copies an error's cause into an object without a prototype.
+    return String("message" in thrown ? thrown.message : {})
+  })
+
+/** The message of an `Error`. Any other value is shown with its fields. */
+export const textOfDefect = (defect: unknown): string =>
+  orUnprintable(() => defect instanceof Error ? messageIn(defect) : Formatter.format(defect))
+
+/** A cause with its stacks. */
+export const textOfCause = (cause: Cause.Cause<unknown>): string => orUnprintable(() => Cause.pretty(cause))

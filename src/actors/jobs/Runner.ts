@@ -18,7 +18,7 @@ import {
   Scope,
 } from "effect"
 import { logSafely } from "../../internal/logging.ts"
-import { messageOf } from "../../internal/messageOf.ts"
+import { messageOf, orUnprintable, unprintable } from "../../internal/messageOf.ts"
 import { limitStalls } from "../../internal/time/stalls.ts"
 import type { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import { shortenDefect } from "../../replicated/machine/longDefects.ts"
@@ -99,10 +99,8 @@ const withCauses = (error: unknown, depth = 3): string =>
 const textOf = ({ cause, message, name }: Error): string =>
   name === "UnknownError" && cause !== undefined ? `${message}: ${withCauses(cause)}` : message || name
 
-const unprintable = "its error cannot be printed; look for a getter or a toJSON that throws"
-
 const reasonOf = (cause: Cause.Cause<unknown>): string =>
-  shortened(Result.getOrElse(Result.try(() => Cause.prettyErrors(cause).map(textOf).join("; ")), () => unprintable))
+  shortened(orUnprintable(() => Cause.prettyErrors(cause).map(textOf).join("; ")))
 
 /** The job keeps only the message of a defect, so its stack goes into the log. */
 const logDefect = (cause: Cause.Cause<unknown>): Effect.Effect<void> =>

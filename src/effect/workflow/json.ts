@@ -7,6 +7,7 @@ import { Cause, Effect, Exit, Schema } from "effect"
 import { memoize } from "effect/Function"
 import { Workflow } from "effect/workflow"
 import { compiled } from "../../internal/compiled.ts"
+import { textOfCause } from "../../internal/messageOf.ts"
 import * as JsonLength from "../../model/JsonLength.ts"
 import { exceeding } from "../../services/LimitExceeded.ts"
 import { Embedded } from "../../services/stores/rows.ts"
@@ -46,7 +47,7 @@ const framesOfEffect = /\n +at .*node_modules[\\/]effect[\\/].*/g
 export const describe = (cause: Cause.Cause<unknown>): string =>
   Cause.hasInterruptsOnly(cause)
     ? "it was interrupted"
-    : Cause.pretty(cause).replace(framesOfEffect, "").slice(0, maxProblemLength)
+    : textOfCause(cause).replace(framesOfEffect, "").slice(0, maxProblemLength)
 
 /**
  * Effect hands an engine Schemas without their types. The types of `WorkflowEngine` make each caller provide the services

@@ -3,7 +3,8 @@
  *
  * @module
  */
-import { Clock, ConfigProvider, Context, Duration, Effect, Exit, Formatter, Metric, Random } from "effect"
+import { Clock, ConfigProvider, Context, Duration, Effect, Exit, Metric, Random } from "effect"
+import { textOfDefect } from "../../internal/messageOf.ts"
 import { complete, forbidden, sealed } from "../../role/complete.ts"
 import type { Restoration } from "./Batch.ts"
 import * as ClusterVersion from "./ClusterVersion.ts"
@@ -83,8 +84,7 @@ const noCaller =
 
 /** The message of a defect, with the cure if there is a usual one. `provided` has the keys in the option of that name. */
 export const describeDefect = (defect: unknown, provided?: ReadonlyMap<string, unknown>): string => {
-  if (!(defect instanceof Error)) return Formatter.format(defect)
-  const { message } = defect
+  const message = textOfDefect(defect)
   if (!message.startsWith("Service not found")) return message
   const isDeclared = provided?.keys().some((key) => message === `Service not found: ${key}`)
   return `${message}; ${isDeclared ? noCaller : message.includes("ReplicatedClient") ? noClient : noService}`

@@ -3,8 +3,9 @@
  *
  * @module
  */
-import { Clock, Effect, FiberSet, Formatter, Metric, type Scope } from "effect"
+import { Clock, Effect, FiberSet, Metric, type Scope } from "effect"
 import { logSafely } from "../../internal/logging.ts"
+import { textOfDefect } from "../../internal/messageOf.ts"
 import { currentBlame, withBlame } from "../../internal/strays/blame.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { safely } from "../../internal/time/timeLimit.ts"
@@ -55,7 +56,7 @@ export const make: Effect.Effect<Report, never, Scope.Scope> = Effect.gen(functi
     counted(where).updateUnsafe(1, context)
     const nowMs = monotonicMs(clock)
     const period = periodOf(where, nowMs)
-    const message = defect instanceof Error ? defect.message : Formatter.format(defect)
+    const message = textOfDefect(defect)
     if (period.logged.size < linesPerPeriod && !period.logged.has(message)) {
       period.logged.add(message)
       // Loggers show a tagged error by its fields alone.

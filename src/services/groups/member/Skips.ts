@@ -6,6 +6,7 @@
  * @module
  */
 import { Deferred, Effect, Latch } from "effect"
+import { orUnprintable } from "../../../internal/messageOf.ts"
 import type { Seat } from "../Connection.ts"
 import { skipTimeoutMs } from "../limits.ts"
 import type { Peer, View } from "../Member.ts"
@@ -37,7 +38,9 @@ export class Skips {
       this.open.delete(text)
       if (this.open.size === 0) this.settled = undefined
       yield* Deferred.succeed(settled, undefined)
-      yield* Effect.logWarning(`all members have skipped a message: ${JSON.stringify(String(defect))}`)
+      yield* Effect.logWarning(
+        `all members have skipped a message: ${JSON.stringify(orUnprintable(() => String(defect)))}`,
+      )
     }
   }))
 

@@ -9,6 +9,7 @@
  * @module
  */
 import { Cause, Effect, Latch, Option, Result, Schema } from "effect"
+import { orUnprintable } from "../../../internal/messageOf.ts"
 import type { Seat } from "../Connection.ts"
 import { type JoinError, TooLarge, TooSlow, type Undecodable } from "../errors.ts"
 import { maxMessageLength } from "../limits.ts"
@@ -23,7 +24,7 @@ const Outcome = Schema.fromJsonString(Schema.toCodecJson(Schema.Union([Schema.Nu
 
 /** The message of a failure, short enough for a letter. */
 export const summaryOf = (cause: Cause.Cause<unknown>): string =>
-  Cause.prettyErrors(cause).map(({ message }) => message).join("; ").slice(0, 1024)
+  orUnprintable(() => Cause.prettyErrors(cause).map(({ message }) => message).join("; ")).slice(0, 1024)
 
 /** The side of the older members. */
 export class StateSender<State> {
