@@ -55,7 +55,7 @@ const hearRejections = (): () => void => {
 }
 
 /** Deno leaves the context of a timer before it reports what that has thrown. */
-const guarded = (callback: Callback): Callback => {
+export const guarded = (callback: Callback): Callback => {
   const blame = currentBlame()
   if (blame === undefined) return callback
   return function (...given) {

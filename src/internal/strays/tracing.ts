@@ -7,6 +7,7 @@ import type { Effect, Scope } from "effect"
 import { builtin } from "../builtin.ts"
 import { type Callback, wrapEmitters } from "../private/denoCallbacks.ts"
 import { addFallback, type Blame, currentBlame } from "./blame.ts"
+import { guarded } from "./catching.ts"
 import { sharedHooks } from "./sharedHooks.ts"
 
 /** The latest error that a run's emitter has thrown. */
@@ -43,9 +44,21 @@ const guardSignals = (): () => void => {
   }
 }
 
+/**
+ * If a stop comes while Deno reports what a microtask has thrown, the next such error ends the process. So Deno sees none of a run.
+ * Returns a function that undoes this.
+ */
+const guardMicrotasks = (): () => void => {
+  const original = globalThis.queueMicrotask
+  const queue = globalThis.queueMicrotask = (task) => original(typeof task === "function" ? guarded(task) : task)
+  return () => {
+    if (globalThis.queueMicrotask === queue) globalThis.queueMicrotask = original
+  }
+}
+
 /** It replaces functions that other code can see, so not every node has it. */
 export const traceCallbacks: Effect.Effect<void, never, Scope.Scope> = sharedHooks(() =>
   "Deno" in globalThis
-    ? [wrapEmitters(traced), guardSignals(), addFallback(blameOfEvent), () => ofEvent = undefined]
+    ? [wrapEmitters(traced), guardSignals(), guardMicrotasks(), addFallback(blameOfEvent), () => ofEvent = undefined]
     : []
 )

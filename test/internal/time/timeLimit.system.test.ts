@@ -107,3 +107,10 @@ it.for([
   const { status, stdout } = spawnSync(process.execPath, [...argumentsFor(main), bug], { encoding: "utf8" })
   expect([status, stdout.trim().split("\n").toSorted()]).toEqual([0, lines])
 })
+
+it("after a stop in the report of a microtask's error, the next microtask may throw too", () => {
+  const main = fileURLToPath(new URL("callbacksMain.ts", import.meta.url))
+  const args = [...argumentsFor(main), "isStoppedInReport", "throwsInMicrotask"]
+  const { status, stdout } = spawnSync(process.execPath, args, { encoding: "utf8" })
+  expect([status, stdout.trim().split("\n")]).toEqual([0, ["None", "blamed: Error: in a microtask", "Some", "goes on"]])
+})
