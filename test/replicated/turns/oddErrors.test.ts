@@ -42,7 +42,7 @@ const Shop = Actor.make("Shop", {
 })
 
 const raise = ({ how, kind }: { kind: string; how: string }) => {
-  const error = errors[kind][0]()
+  const error = errors[kind]![0]()
   if (how === "throw") throw error
   return how === "die" ? Effect.die(error) : Effect.fail(error as never)
 }
