@@ -162,7 +162,10 @@ for (const crashMs of [0, 2000]) {
     yield* supervise(services[0])
     yield* Effect.replicateEffect(Effect.delay(mixed.enqueue(["quick"], {}, { ...hall, name: "attic" }), 500), 400)
     const longGaps = beganMs.slice(1).map((ms, at) => ms - beganMs[at]!).filter((ms) => ms > 3000)
-    expect(longGaps.length).toBeLessThanOrEqual(crashMs === 0 ? 0 : 1)
+    // Chance decides whether the bad job is lost a fourth time. Its next trial then keeps others out, at any age.
+    const hasLongTrial = crashMs > 0 || mixed.events.includes("begin bad 5")
+    expect(longGaps.length).toBeLessThanOrEqual(hasLongTrial ? 1 : 0)
+    expect(Math.max(0, ...longGaps)).toBeLessThan(24_000)
     expect((yield* textsOf("ann")).filter((text) => text !== "quick: done")).toEqual(["bad: Lost"])
   }, { services })
 }
