@@ -1,5 +1,5 @@
 /**
- * What a command of Synod does about the code of its program. The process is Synod's own, so it need not know whose error it catches.
+ * Keeps a command of Synod alive when its program throws. The process belongs to Synod, so it need not know whose error it catches.
  *
  * @module
  */
