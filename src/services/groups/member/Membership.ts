@@ -11,10 +11,11 @@ import type { Asked, Event, Peer, View } from "../Member.ts"
 import type { Letter, Notice } from "../service.ts"
 import type { Compiled } from "./Codec.ts"
 import type { Flow, Meter } from "./Flow.ts"
-import { type Start, StateSender, summaryOf } from "./handover.ts"
+import { type Start, StateSender } from "./handover.ts"
 import type { Inbox } from "./Inbox.ts"
 import type { Requests } from "./Requests.ts"
 import { Skips } from "./Skips.ts"
+import { summaryOf } from "./summaryOf.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // The questions and jobs that wait for a member. It answers them one at a time, and drops those that nobody waits for.

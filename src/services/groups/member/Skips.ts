@@ -5,12 +5,12 @@
  *
  * @module
  */
-import { Deferred, Effect, Latch } from "effect"
-import { orUnprintable } from "../../../internal/messageOf.ts"
+import { Cause, Deferred, Effect, Latch } from "effect"
 import type { Seat } from "../Connection.ts"
 import { skipTimeoutMs } from "../limits.ts"
 import type { Peer, View } from "../Member.ts"
 import { signal } from "./Flow.ts"
+import { summaryOf } from "./summaryOf.ts"
 
 interface Skip {
   readonly defect: unknown
@@ -38,9 +38,7 @@ export class Skips {
       this.open.delete(text)
       if (this.open.size === 0) this.settled = undefined
       yield* Deferred.succeed(settled, undefined)
-      yield* Effect.logWarning(
-        `all members have skipped a message: ${JSON.stringify(orUnprintable(() => String(defect)))}`,
-      )
+      yield* Effect.logWarning(`all members have skipped a message: ${JSON.stringify(summaryOf(Cause.die(defect)))}`)
     }
   }))
 

@@ -9,7 +9,6 @@
  * @module
  */
 import { Cause, Effect, Latch, Option, Result, Schema } from "effect"
-import { orUnprintable } from "../../../internal/messageOf.ts"
 import type { Seat } from "../Connection.ts"
 import { type JoinError, TooLarge, TooSlow, type Undecodable } from "../errors.ts"
 import { maxMessageLength } from "../limits.ts"
@@ -18,13 +17,10 @@ import type { Notice } from "../service.ts"
 import type { Codec } from "./Codec.ts"
 import { Meter } from "./Flow.ts"
 import { Backlog } from "./Inbox.ts"
+import { summaryOf } from "./summaryOf.ts"
 
 /** The text of a handover: `null` if the pieces are complete, or the reason why there are none. */
 const Outcome = Schema.fromJsonString(Schema.toCodecJson(Schema.Union([Schema.Null, TooLarge, Schema.String])))
-
-/** The message of a failure, short enough for a letter. */
-export const summaryOf = (cause: Cause.Cause<unknown>): string =>
-  orUnprintable(() => Cause.prettyErrors(cause).map(({ message }) => message).join("; ")).slice(0, 1024)
 
 /** The side of the older members. */
 export class StateSender<State> {
