@@ -50,7 +50,7 @@ it("the entry for tests loads no histogram, which only live comparisons need", (
 })
 
 it("synod kv loads no server and no test tool", () => {
-  const loaded = loadedBy("src/cli/main.ts", "src/cli/kv.ts")
+  const loaded = loadedBy("src/cli/main.ts", "src/cli/command.ts", "src/cli/kv.ts")
   expect([...loaded(server), ...loaded(/^src\/testing\//)]).toEqual([])
 })
 
@@ -58,6 +58,12 @@ it("a node loads a server, but no test tool and no native package", () => {
   const loaded = loadedBy("src/mod.ts", "src/cli/main.ts", "src/cli/serve.ts", "src/serve/mod.ts")
   expect(loaded(server)).toContain("src/storage/sqlite/Directory.ts")
   expect(loaded(/^src\/testing\/|ffi-rs/)).toEqual([])
+})
+
+it("a node loads no parser of command lines", () => {
+  const names = ["ServeLine", "exit", "modules", "packages"]
+  const loaded = loadedBy("src/cli/main.ts", "src/cli/serve.ts")
+  expect(loaded(/^src\/cli\/command\b/)).toEqual(names.map((name) => `src/cli/command/${name}.ts`))
 })
 
 it("neither a node nor synod kv loads what only tables or certificates need", () => {
@@ -72,8 +78,9 @@ it("a node loads Effect's HTTP server only for routes or requests that need it",
 })
 
 it("the program names at its start every package that a node loads lazily (src/cli/command/packages.ts)", () => {
-  const packages = /^(?!src\/|node:)/
+  const packages = /^(?!src\/|node:|package\.json)/
   const later = [
+    "src/cli/command/ending.ts",
     "src/cli/serve.ts",
     "src/serve/ownRouter.ts",
     "src/serve/partitions/node.ts",

@@ -4,11 +4,12 @@
  * @module
  */
 import { Console, Effect } from "effect"
-import { CliError, Command } from "effect/cli"
+import { CliError, CliOutput, Command } from "effect/cli"
+import { ReadFile } from "../internal/files.ts"
 import { release } from "../serve/version.ts"
 import { backupCommand, preflightCommand, restoreCommand, snapshotCommand } from "./command/backups.ts"
 import { benchCommand, callCommand, lockCommand, statusCommand, transactionsCommand } from "./command/clients.ts"
-import { refuse } from "./command/ending.ts"
+import { formatter, refuse } from "./command/ending.ts"
 import { exportCommand, importCommand } from "./command/files.ts"
 import { isUnclear, joinValues, markValue, pathOf, switches } from "./command/flags.ts"
 import { kvCommand } from "./command/kv.ts"
@@ -16,7 +17,6 @@ import { membersCommand, protocolCommand } from "./command/members.ts"
 import { messagesCommand } from "./command/messages.ts"
 import { devCommand, devNodeCommand, initCommand, keysCommand, serveCommand, startCommand } from "./command/nodes.ts"
 import { partitionsCommand } from "./command/partitions.ts"
-import { root, withInputAndOutput } from "./command/root.ts"
 import { rowsCommand, tablesCommand } from "./command/rows.ts"
 import {
   chaosCommand,
@@ -31,9 +31,11 @@ import {
   workerCommand,
 } from "./command/tools.ts"
 import { queuesCommand, workCommand, workflowsCommand } from "./command/work.ts"
+import { makeReadFile } from "./pipes.ts"
 
 /** The command line. */
-export const synod = root.pipe(
+export const synod = Command.make("synod").pipe(
+  Command.withDescription("Runs, tests and uses a cluster of replicated services"),
   Command.withSubcommands([
     { group: "Projects", commands: [initCommand, devCommand, devNodeCommand] },
     {
@@ -138,5 +140,6 @@ export const run = Effect.fnUntraced(
         : Effect.void
     yield* Effect.tapError(parse(words), explain)
   },
-  withInputAndOutput,
+  Effect.provideService(CliOutput.Formatter, formatter()),
+  Effect.provideServiceEffect(ReadFile, makeReadFile),
 )

@@ -21,9 +21,9 @@ import { inFlatMemory } from "../runtime/AsyncContext.ts"
 import type { Application } from "../serve/Application.ts"
 import { problemWithServices, type Services } from "../serve/services.ts"
 import type { Subject } from "../testing/campaign/mod.ts"
-import { logUnreported, refuse, skipTeardown } from "./command/ending.ts"
+import { logUnreported, skipTeardown } from "./command/exit.ts"
 import * as Modules from "./command/modules.ts"
-import { isServe, runServe } from "./command/root.ts"
+import * as ServeLine from "./command/ServeLine.ts"
 import { Extensions } from "./Extensions.ts"
 import { problemWithArguments } from "./garbled.ts"
 import * as Self from "./self.ts"
@@ -31,8 +31,11 @@ import * as Self from "./self.ts"
 const allCommands = lazy<typeof import("./command.ts")>(() => import("./command.ts" satisfies string))
 
 const run = Effect.fnUntraced(function* (args: ReadonlyArray<string>) {
-  return yield* isServe(args) ? runServe(args) : (yield* allCommands).run(args)
+  const line = ServeLine.read(args)
+  return yield* line === undefined ? (yield* allCommands).run(args) : ServeLine.run(line)
 })
+
+const refuse = (problem: string) => Effect.flatMap(Modules.ending, ({ refuse }) => refuse(problem))
 
 /** Whether the main module is among the callers of this function. */
 const isCalledByMainModule = (): boolean => {

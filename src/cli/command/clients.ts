@@ -8,7 +8,7 @@ import { Argument, Command, Flag } from "effect/cli"
 import { exceeding } from "../../services/LimitExceeded.ts"
 import { timeToLive } from "../../services/limits.ts"
 import { asClient, atPartition, client, clientToken, partitionClient } from "./asClient.ts"
-import { exitWith } from "./ending.ts"
+import { exitWith } from "./exit.ts"
 import { argument, boolean, countOr, duration, text, withJson } from "./flags.ts"
 import * as Modules from "./modules.ts"
 

@@ -1,10 +1,9 @@
 /**
- * Errors and exit codes of commands.
+ * The errors of commands.
  *
  * @module
  */
-import process from "node:process"
-import { Cause, Console, Effect, type FileSystem, Logger, Runtime } from "effect"
+import { Console, Effect, type FileSystem, Runtime } from "effect"
 import { CliError, CliOutput } from "effect/cli"
 import { escapeLines } from "../../internal/escape.ts"
 import { checkEnvironment } from "../../serve/settings/load.ts"
@@ -34,6 +33,13 @@ export const runCommand = <A, E, R>(
 ): Effect.Effect<A, CliError.UserError, R | FileSystem.FileSystem> =>
   Effect.mapError(Effect.andThen(checkEnvironment, effect), (cause) => new CliError.UserError({ cause }))
 
+/** Shows the failure of a command that has run without `effect/cli`, and ends the program with code 1. */
+export const showFailure = Effect.fnUntraced(function* (cause: unknown) {
+  const error = new CliError.UserError({ cause })
+  yield* Console.error(formatter().formatError(error))
+  return yield* Object.assign(error, { [Runtime.errorReported]: false })
+})
+
 /** Reports an error that `effect/cli` does not detect, and ends the program with code 1. */
 export const refuse = Effect.fnUntraced(function* (message: string) {
   const error = new CliError.ValidationError({ message })
@@ -50,22 +56,3 @@ export const usageError = (command: string, message: string): Effect.Effect<neve
   Effect.fail(
     new CliError.ShowHelp({ commandPath: command.split(" "), errors: [new CliError.ValidationError({ message })] }),
   )
-
-/** Logs a defect that ends the program. `runMain` would print its text unescaped, and into the command's output. */
-export const logUnreported = (cause: Cause.Cause<unknown>): Effect.Effect<void> =>
-  Cause.hasInterruptsOnly(cause) || !Runtime.getErrorReported(Cause.squash(cause))
-    ? Effect.void
-    : Effect.provideService(Effect.logError(cause), Logger.LogToStderr, true)
-
-/** Makes this program end with the exit code of the command that it ran. */
-export const exitWith = (code: number): void => {
-  process.exitCode = code
-}
-
-/**
- * Makes this process exit right after its last listener. Deno 2.9.6 would first take its runtime apart, while V8's
- * other threads still work. Now and then, that ends a command that has succeeded with a segmentation fault.
- */
-export const skipTeardown = (): void => {
-  if ("Deno" in globalThis) process.once("beforeExit", () => addEventListener("unload", () => process.exit()))
-}

@@ -9,6 +9,7 @@ import { lazy } from "../../internal/lazy.ts"
 import { refuseInBundle } from "../self.ts"
 import "./packages.ts"
 
+export const ending = lazy<typeof import("./ending.ts")>(() => import("./ending.ts" satisfies string))
 export const preflight = lazy<typeof import("../preflight.ts")>(() => import("../preflight.ts" satisfies string))
 export const backup = lazy<typeof import("../backup.ts")>(() => import("../backup.ts" satisfies string))
 export const backupOnce = lazy<typeof import("../backup/once.ts")>(() => import("../backup/once.ts" satisfies string))

@@ -10,6 +10,7 @@
 import * as _Acorn from "acorn"
 import * as _Crc32 from "crc-32"
 import * as _Crc32c from "crc-32/crc32c.js"
+import * as _Cli from "effect/cli"
 import * as _Sse from "effect/encoding/Sse"
 import * as _Etag from "effect/http/Etag"
 import * as _FindMyWay from "effect/http/FindMyWay"

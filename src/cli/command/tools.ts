@@ -8,7 +8,8 @@ import { Argument, CliError, Command, Flag } from "effect/cli"
 import { maxChaosNodes, maxChaosSeconds, maxFirstPort } from "../limits.ts"
 import { withOutput } from "../pipes.ts"
 import { jobsName, workerName } from "../self.ts"
-import { exitWith, flagError, runCommand, usageError } from "./ending.ts"
+import { flagError, runCommand, usageError } from "./ending.ts"
+import { exitWith } from "./exit.ts"
 import {
   anyDuration,
   argument,
