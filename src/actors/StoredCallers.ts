@@ -165,8 +165,15 @@ export const decode = (schemas: ProvidedByKey, text: string): Context.Context<ne
   return Context.makeUnsafe(services)
 }
 
-/** Why this version cannot read all of a stored caller; `undefined` if it can. */
-export const faultIn = (schemas: ProvidedByKey, text: string): string | undefined => {
+const unlisted = (key: string): string =>
+  `"provided" no longer lists "${key}", which its stored caller has; add its Schema, or null if no handler needs it`
+
+/** Why this version cannot read all of a stored caller; `undefined` if it can. `mayNeed` judges the keys without a Schema. */
+export const faultIn = (
+  schemas: ProvidedByKey,
+  text: string,
+  mayNeed: (key: string) => boolean = () => false,
+): string | undefined => {
   const all = parse(text).filter(([key]) => key === keyIn(key) || schemas.has(keyIn(key)))
   const stored = new Map(all.map(([key, json]) => [keyIn(key), json]))
   const added = schemas.keys().find((key) => !stored.has(key))
@@ -175,6 +182,7 @@ export const faultIn = (schemas: ProvidedByKey, text: string): string | undefine
     if (schema === undefined && added !== undefined) {
       return `its stored caller has "${key}", and this version provides "${added}" instead; keep "${key}" in "provided"`
     }
+    if (schema === undefined && mayNeed(key)) return unlisted(key)
     const decoded = schema && codecOf(schemaForJson(schema, json)).decode(json)
     if (decoded !== undefined && Exit.isFailure(decoded)) return mismatch(key, decoded.cause)
   }

@@ -104,6 +104,9 @@ const isJob = (used: Usable): used is AnyJob => used?._tag === "Job"
 const resultProcedureOf = ({ keys }: Contract, { name, payload, result }: AnyJob) =>
   addressed(keys, Rpc.make(Admin.resultProcedureOf(name), { payload: { payload, result } }).annotate(Internal, true))
 
+const hasMiddleware = ({ rpcs }: Contract): boolean =>
+  rpcs.requests.values().some((rpc) => propsOf(rpc).middlewares.size > 0)
+
 const checkHandlers = (
   { name, rpcs }: Contract,
   { handlers, onResult = {} }: Definition,
@@ -146,6 +149,7 @@ export const implement = (actor: Usable, definition: Definition): ReplicatedServ
   const receivers = {
     actors: new Map([...others, { name, rpcs: own }].map(({ name, rpcs }) => [name, rpcs.requests])),
     jobs: workers,
+    mayNeed: (key: string) => hasMiddleware(contract) && !Object.hasOwn(provided, key),
   }
   const service: object = {
     rpcs: own.merge(System.proceduresOf(contract)).annotate(Placement, placementOf(contract)),

@@ -35,6 +35,8 @@ interface Reader {
 export interface Receivers {
   readonly actors: ReadonlyMap<string, ReadonlyMap<string, Rpc.Any>>
   readonly jobs: ReadonlyMap<string, Reader>
+  /** Whether a handler may still read the provided service with this key, although it has no Schema. */
+  readonly mayNeed: (key: string) => boolean
 }
 
 /** Why a job cannot run with this worker, or without one; `undefined` if it can. */
@@ -55,10 +57,10 @@ export const faultOf = ({ actors, jobs }: Receivers, entry: Entry): string | und
 }
 
 /** Only its handler gets the caller of an entry, so that of a job matters only if its result is awaited. */
-const faultOfCaller = ({ actors }: Receivers, schemas: ProvidedByKey, entry: Entry): string | undefined => {
+const faultOfCaller = ({ actors, mayNeed }: Receivers, schemas: ProvidedByKey, entry: Entry): string | undefined => {
   const { isAwaited, procedure, provided, service } = entry
   if (provided !== undefined) {
-    const fault = isAwaited === false ? undefined : StoredCallers.faultIn(schemas, provided)
+    const fault = isAwaited === false ? undefined : StoredCallers.faultIn(schemas, provided, mayNeed)
     return fault && `${fault}. That may show only later in its chain, at the first handler that needs the caller`
   }
   const rpc = isJob(entry) ? undefined : actors.get(service)?.get(procedure)
@@ -94,11 +96,16 @@ export const describeAside = (receivers: Receivers, { outbox }: Channels): Reado
     variantOf(entry)._tag === "FailedJob"
       ? faultOfJob(receivers.jobs.get(entry.procedure), entry)
       : faultOf(receivers, entry)
-  const isUnreadable = (entry: Entry) => entry.kind === "failed" && faultOnRetry(entry) !== undefined
-  const count = Iterable.size(Iterable.filter(outbox, isUnreadable))
-  return count === 0 ? [] : [
-    `note: this version could not retry ${count} of the messages and jobs that are set aside. If you need them, first ` +
-    'look at them with "synod messages"',
+  const unreadable = Iterable.filter(outbox, (entry) => entry.kind === "failed" && faultOnRetry(entry) !== undefined)
+  const [first] = unreadable
+  return first === undefined ? [] : [
+    `note: this version could not retry ${
+      Iterable.size(unreadable)
+    } of the messages and jobs that are set aside, such as ` +
+    `${first.service}.${first.procedure} from ${first.actor}: ${
+      faultOnRetry(first)
+    }. If you need them, first look at them ` +
+    'with "synod messages"',
   ]
 }
 

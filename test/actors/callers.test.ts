@@ -1,14 +1,15 @@
 /** What middleware has provided goes along with messages, timers and the results of jobs. */
 import { expect, it } from "@effect/vitest"
-import { Context, Effect, Layer, Schema } from "effect"
+import { Context, Effect, Layer, Option, Schema } from "effect"
 import { Rpc, RpcGroup, RpcMiddleware } from "effect/rpc"
-import { Actor, Job, ReadOnly } from "@synod/synod"
+import { Actor, Job, ReadOnly, type ReplicatedService } from "@synod/synod"
 import { TestCluster } from "@synod/synod/testing"
 import * as Admin from "../../src/actors/admin.ts"
 import * as Channels from "../../src/actors/Channels.ts"
 import * as Outbox from "../../src/actors/Outbox.ts"
 import * as StoredCallers from "../../src/actors/StoredCallers.ts"
 import type { State } from "../../src/actors/Type.ts"
+import { withBorrowed } from "../../src/replicated/machine/callers/borrowed.ts"
 import { compile } from "../../src/replicated/machine/Procedure.ts"
 import { defectOf, hall, Inbox, inbox, inCluster, Room, room, script, textsOf } from "./fixture.ts"
 
@@ -181,4 +182,60 @@ it("a caller keeps its old fields when a new one lies within a union, an optiona
   const { _tag, all, main } = Context.getUnsafe(context, Context.Service<typeof User.Type>("Who"))
   expect([_tag, main?.name, all[0]?.name, all[1]?.plan]).toEqual(["User", "a", "b", "free"])
   expect(() => all[0]?.plan).toThrow("Who.all[0].plan")
+})
+
+const Audit = Actor.make("Audit", { rpcs: RpcGroup.make(Rpc.make("Pass")) })
+const Shop = Actor.make("Shop", { rpcs: RpcGroup.make(Rpc.make("Start"), Rpc.make("Back")) })
+const audit = Actor.implement(Audit, {
+  uses: [Shop],
+  provided: { Caller: Named },
+  handlers: { Pass: () => Effect.andThen(Shop.local().Back(), Shop.send().Back()) },
+})
+const shop = Actor.implement(Shop, {
+  uses: [Audit, Inbox],
+  provided: { Caller: WithRole },
+  handlers: {
+    Start: () => Effect.provideService(Audit.send().Pass(), Caller, { name: "ann", role: "admin" }),
+    Back: () =>
+      Effect.flatMap(
+        Effect.serviceOption(Caller),
+        (caller) => Inbox.send("ann").Put({ text: `${Option.getOrThrow(caller).role}` }),
+      ),
+  },
+})
+
+inCluster("a type that lists fewer fields of the caller passes all on, in messages and direct calls", function* () {
+  yield* (yield* Shop.client)().Start()
+  expect(yield* Effect.delay(textsOf("ann"), 500)).toEqual(["admin", "admin"])
+}, { services: [shop, audit, inbox()] })
+
+it("a type's own Schema still finds a missing field if a related one asks for less", () => {
+  const schemas = withBorrowed(new Map([["Caller", WithRole]]), [new Map([["Caller", Named]])])
+  expect(StoredCallers.faultIn(schemas, '{"Caller":{"name":"ann"}}')).toContain("role")
+})
+
+it("preflight fails a version that keeps its middleware, but no longer lists the stored caller", () => {
+  const Guarded = Actor.make("Log", { rpcs: RpcGroup.make(Rpc.make("Relay")).middleware(Auth) })
+  const Bare = Actor.make("Log", { rpcs: RpcGroup.make(Rpc.make("Relay")) })
+  const handlers = { Relay: () => Effect.void }
+  const entry = {
+    actor: "null",
+    kind: "message",
+    lane: "Log/null",
+    service: "Log",
+    procedure: "Relay",
+    hops: 0,
+    dateMs: null,
+    provided: '{"Caller":{"name":"ann"}}',
+    payload: '{"key":null,"payload":null}',
+  } as const
+  const check = (service: ReplicatedService.Any) => {
+    const state = service.initial as State
+    const system = { ...state.system, outbox: Outbox.append(state.system.outbox, entry, 0) }
+    return [...compile(service).preflight!({ ...state, system }, new Map())].join()
+  }
+  const auth = Layer.succeed(Auth, Effect.provideService(Caller, { name: "ann" }))
+  expect(check(Actor.implement(Guarded, { handlers }).provide(auth))).toContain('"provided" no longer lists "Caller"')
+  expect(check(Actor.implement(Guarded, { handlers, provided: { Caller: null } }).provide(auth))).toBe("")
+  expect(check(Actor.implement(Bare, { handlers }))).toBe("")
 })

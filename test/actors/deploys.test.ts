@@ -125,7 +125,10 @@ it("preflight notes a failed message that the new version could not retry, and p
   const source = { parts: bench.image, stores: new Stores(new MemoryEngine(Effect.void)) }
   const findingsWith = ({ Bell, server }: ReturnType<typeof bell>) =>
     finish(preflight([room([Bell]), inbox(), server].map(compile), source, [])).findings
-  const note = expect.objectContaining({ fails: false, text: expect.stringContaining("could not retry 1 of") })
+  const note = expect.objectContaining({
+    fails: false,
+    text: expect.stringMatching(/could not retry 1 of.*such as \w+\.\w+ from/),
+  })
   expect(findingsWith(bell("Ring", Schema.String))).not.toContainEqual(note)
   expect(findingsWith(bell("Chime", Schema.String))).toContainEqual(note)
 })

@@ -74,7 +74,7 @@ export interface Call {
   readonly partition?: OwnPartition | undefined
 }
 
-/** The Schemas in the option `provided` of a service, and of all services that it can reach or that can reach it. Its own win. */
+/** The Schemas in the option `provided` of a service, and of all services that it can reach or that can reach it. Its own go first. */
 export type ProvidedByKey = ReadonlyMap<string, Schema.Codec<unknown, unknown>>
 
 /** A partition, which owns the buckets from `from` on, and below `to`. */

@@ -1,6 +1,6 @@
 /**
- * The Schemas by which a service stores callers. For a key that it does not declare, it borrows those of related services. They may
- * differ, so each value gets one that keeps all its fields.
+ * The Schemas by which a service stores callers. It borrows those of related services for a key that it does not declare, and for a
+ * caller with fields that it does not list. So each value gets a Schema that keeps all its fields.
  *
  * @module
  */
@@ -9,33 +9,42 @@ import type { ProvidedByKey } from "../Service.ts"
 
 type AnySchema = Schema.Codec<unknown, unknown>
 
-const membersOf = new WeakMap<AnySchema, Arr.NonEmptyReadonlyArray<AnySchema>>()
+interface Choice {
+  readonly members: Arr.NonEmptyReadonlyArray<AnySchema>
+  /** Whether the first member is the service's own. */
+  readonly hasOwn: boolean
+}
 
-const oneOf = (members: Arr.NonEmptyReadonlyArray<AnySchema>): AnySchema => {
-  if (members.length === 1) return members[0]
-  const union = Schema.Union(members)
-  membersOf.set(union, members)
+const choices = new WeakMap<AnySchema, Choice>()
+
+const oneOf = (choice: Choice): AnySchema => {
+  if (choice.members.length === 1) return choice.members[0]
+  const union = Schema.Union(choice.members)
+  choices.set(union, choice)
   return union
 }
 
 /** The Schemas of a service, given those of related ones, the nearest first. */
 export const withBorrowed = (own: ProvidedByKey, related: ReadonlyArray<ProvidedByKey>): ProvidedByKey => {
-  const found = new Map<string, Arr.NonEmptyReadonlyArray<AnySchema>>()
-  for (const [key, schema] of related.toReversed().flatMap((schemas) => [...schemas])) {
+  const found = new Map<string, Choice["members"]>()
+  for (const [key, schema] of [own, ...related].toReversed().flatMap((schemas) => [...schemas])) {
     const others = found.get(key)
     found.set(key, others === undefined ? [schema] : [schema, ...others.filter((other) => other !== schema)])
   }
-  return new Map([...found.entries().map(([key, members]) => [key, oneOf(members)] as const), ...own])
+  return new Map(found.entries().map(([key, members]) => [key, oneOf({ members, hasOwn: own.has(key) })]))
 }
 
 type Parser = (schema: AnySchema) => (input: unknown, options: SchemaAST.ParseOptions) => Exit.Exit<unknown, unknown>
 
 const choosing = (parser: Parser) => (schema: AnySchema, input: unknown): AnySchema => {
-  const members = membersOf.get(schema)
-  if (members === undefined) return schema
-  const first = (onExcessProperty: "error" | "ignore") =>
-    members.find((member) => Exit.isSuccess(parser(Schema.toCodecJson(member))(input, { onExcessProperty })))
-  return first("error") ?? first("ignore") ?? members[0]
+  const choice = choices.get(schema)
+  if (choice === undefined) return schema
+  const { hasOwn, members, members: [first] } = choice
+  const fits = (onExcessProperty: "error" | "ignore") => (member: AnySchema) =>
+    Exit.isSuccess(parser(Schema.toCodecJson(member))(input, { onExcessProperty }))
+  // A Schema that asks for less would hide that a field is missing.
+  if (hasOwn && !fits("ignore")(first)) return first
+  return members.find(fits("error")) ?? members.find(fits("ignore")) ?? first
 }
 
 /** The Schema for a value, and for its JSON. */
