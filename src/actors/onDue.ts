@@ -17,6 +17,9 @@ import { nowOf } from "./Now.ts"
 import * as Outbox from "./Outbox.ts"
 import { type State, type Type, withSystem } from "./Type.ts"
 
+/** The name of a job, which begins its lane. */
+const jobIn = (lane: string): string => lane.slice(0, lane.search(/[#/]/))
+
 /** Scheduled messages and jobs run no handler when they are due, so they need not wait for their actor's slow runs. */
 const ownersIn = (type: string) => {
   // The scheduler looks up a name faster if it has seen that very string.
@@ -25,6 +28,7 @@ const ownersIn = (type: string) => {
     const [actor, kind, lane] = typeof key === "object" ? key : violated("the key of an entry has only one part")
     const sender = nameOf(String(actor))
     if (kind === "message") return [Outbox.receiverOf(String(lane)), sender]
+    if (kind === "job") return [`job ${jobIn(String(lane))} ${sender}`]
     return [kind === "timer" ? sender : `${kind} ${sender}`]
   }
 }
