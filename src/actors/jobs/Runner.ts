@@ -29,7 +29,7 @@ import { faultIn } from "../unreadable.ts"
 import { failure, failureOfSize, shortened } from "./failures.ts"
 import { Intake } from "./Intake.ts"
 import type { Lease } from "./Lease.ts"
-import { envelopeBytes, leaseMs, maxReportBytes } from "./limits.ts"
+import { envelopeBytes, leaseMs, maxReportBytes, maxWorkerStallMs } from "./limits.ts"
 import { paced } from "./pace.ts"
 import type { Claimed, Outcome } from "./procedures.ts"
 import type { Ending } from "./Progress.ts"
@@ -77,7 +77,7 @@ const blocked =
 const limitBlocking = ({ timeout }: Work): Effect.Effect<void, never, Scope.Scope> =>
   Effect.flatMap(HostCommand, (command) => {
     if (command === undefined) return Effect.void
-    return limitStalls(command === "work" ? leaseMs : Math.max(leaseMs, Duration.toMillis(timeout)), blocked)
+    return limitStalls(command === "work" ? maxWorkerStallMs : Math.max(leaseMs, Duration.toMillis(timeout)), blocked)
   })
 
 /** A node may stand still for so long between its attempts. */
@@ -86,7 +86,7 @@ const maxNodeStallMs = 60_000
 /** A promise that an attempt has not awaited may block at any later time. */
 const limitLateBlocking: Effect.Effect<void, never, Scope.Scope> = Effect.flatMap(HostCommand, (command) => {
   if (command === undefined) return Effect.void
-  return limitStalls(command === "work" ? leaseMs : maxNodeStallMs, blocked, "fallback")
+  return limitStalls(command === "work" ? maxWorkerStallMs : maxNodeStallMs, blocked, "fallback")
 })
 
 /** A message with those of its causes. A failed `fetch` has its reason only there. */
@@ -231,7 +231,7 @@ export class Runner {
   ): Effect.Effect<Conclusion> {
     if (Exit.isSuccess(exit)) return Effect.succeed(this.answer(job, Result.succeed(exit.value), null))
     // It has a loss, as if its process had ended.
-    if (hasCalledExit(exit.cause)) return Effect.succeed({ _tag: "Exited" })
+    if (hasCalledExit(exit.cause)) return Effect.as(logDefect(exit.cause), { _tag: "Exited" })
     const error = reasonOf(exit.cause)
     const failed = Cause.findErrorOption(exit.cause)
     if (Option.isSome(failed) && this.work.isAnswer(failed.value)) {

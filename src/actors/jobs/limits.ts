@@ -49,6 +49,9 @@ export const maxPayloadBytes = 60 * 2 ** 20
 /** A worker stops an attempt this long after its last renewal. The rest of the lease covers clocks, and the time to stop. */
 export const trustedMs = 13_000
 
+/** A longer stall may cost `synod work` all its attempts. It then ends, so that it can be back before the job blocks another worker. */
+export const maxWorkerStallMs = trustedMs - renewalMs
+
 /** The most bytes of the call that reports a result, and what that call takes besides its payload. */
 export const maxReportBytes = 2 ** 20
 export const envelopeBytes = 256

@@ -202,8 +202,9 @@ it("a job that calls exit is lost three times, and the attempt beside it goes on
     await give(text)
     await node.printed(new RegExp(`${text}: the job was lost 3 times; attempt 3 has called exit`))
   }
+  expect(node.lines.join("\n")).toMatch(/a job has died[^]*may not end its process[^]*jobs\/program\.ts/)
   await give("exits in a timer")
-  await node.printed(/a job may not end its process/)
+  await node.printed(/an error has escaped from this job/)
   expect(node.lines.filter((line) => line.includes(" at waits"))).toHaveLength(1)
 })
 
