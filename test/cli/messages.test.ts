@@ -63,7 +63,10 @@ inCluster("lists what is stuck or has failed, and users' text cannot steer the t
   const shown = yield* said(Messages.show(undefined, stuck.id))
   expect(shown).toContain('payload {"text":"bug\\u001b[2J"}')
   expect(shown.join("")).not.toMatch(/[\p{Cc}\u202e]/u)
-  expect(yield* said(Messages.list("Inbox", true, 9))).toEqual(["no message, timer or job waits"])
+  expect(yield* said(Messages.list("Inbox", true, 9))).toEqual([
+    "no message, timer or job waits",
+    "--type names the sender of a message, not its receiver.",
+  ])
   expect((yield* said(Messages.list(undefined, true, 2))).at(-1)).toContain("Raise --limit")
   expect(yield* said(Messages.list("room", false, 9))).toEqual(['there is no type of actor "room": use Inbox, Room'])
 }, { services: broken().services })

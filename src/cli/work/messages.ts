@@ -154,6 +154,8 @@ const mentionLetters = Effect.fnUntraced(function* (types: ReadonlyArray<Keeper>
   )
 })
 
+const typeIsSender = "--type names the sender of a message, not its receiver."
+
 /** Prints up to `limit` entries that are stuck or have failed. With `wantsAll`, also those that only wait. */
 export const list = Effect.fnUntraced(function* (type: string | undefined, wantsAll: boolean, limit: number) {
   const { lack, types } = yield* typesOf(type)
@@ -163,6 +165,7 @@ export const list = Effect.fnUntraced(function* (type: string | undefined, wants
   if (shown.length > 0 || lack === undefined) {
     yield* printAll(shown.map(describe), shown.length === 0 ? none : tableOf([head, ...shown.map(cellsOf)]))
   }
+  if (shown.length === 0 && type !== undefined) yield* printError(typeIsSender)
   if (found.length > limit) yield* printError(`There are more than these ${limit}. Raise --limit to see them.`)
   if (lack !== undefined || wantsAll) yield* mentionLetters(types)
   if (lack !== undefined) return yield* Effect.fail(lack)
@@ -233,7 +236,7 @@ export const retryAll = Effect.fnUntraced(function* (type: string) {
   const aside = counts.reduce((sum, count) => sum + count.aside, 0)
   if (types.length > 0) yield* print({ retried }, `${counted(retried, "message")} tried again`)
   if (types.length > 0 && retried + aside === 0) {
-    yield* printError("--type names the sender of a message, not its receiver.")
+    yield* printError(typeIsSender)
   }
   if (aside > 0) yield* printError(`The nodes cannot read ${counted(aside, "message")}; see "synod messages list".`)
   if (lack !== undefined) return yield* Effect.fail(lack)
