@@ -3,6 +3,7 @@
  *
  * @module
  */
+import * as NodeTerminal from "@effect/platform-node-shared/NodeTerminal"
 import { Console, Effect } from "effect"
 import { CliError, CliOutput, Command } from "effect/cli"
 import { ReadFile } from "../internal/files.ts"
@@ -142,4 +143,5 @@ export const run = Effect.fnUntraced(
   },
   Effect.provideService(CliOutput.Formatter, formatter()),
   Effect.provideServiceEffect(ReadFile, makeReadFile),
+  Effect.provide(NodeTerminal.layer),
 )

@@ -9,7 +9,6 @@ import * as NodeFileSystem from "@effect/platform-node-shared/NodeFileSystem"
 import * as NodePath from "@effect/platform-node-shared/NodePath"
 import * as NodeRuntime from "@effect/platform-node-shared/NodeRuntime"
 import * as NodeStdio from "@effect/platform-node-shared/NodeStdio"
-import * as NodeTerminal from "@effect/platform-node-shared/NodeTerminal"
 import { Console, Effect, Layer } from "effect"
 import { lazy } from "../internal/lazy.ts"
 import { logAs } from "../internal/logging.ts"
@@ -46,10 +45,10 @@ const isCalledByMainModule = (): boolean => {
   return stack.includes(`${Self.url()}:`)
 }
 
-/** Files, paths, standard streams, terminal and processes, by Node's modules, which Deno has too. */
+/** Files, paths, standard streams and processes, by Node's modules, which Deno has too. */
 const platform = Layer.provideMerge(
   NodeChildProcessSpawner.layer,
-  Layer.mergeAll(NodeFileSystem.layer, NodePath.layer, NodeStdio.layer, NodeTerminal.layer),
+  Layer.mergeAll(NodeFileSystem.layer, NodePath.layer, NodeStdio.layer),
 )
 
 /** The options of a program. */

@@ -7,6 +7,7 @@
  * @module
  */
 // deno-lint-ignore-file verbatim-module-syntax
+import * as _NodeTerminal from "@effect/platform-node-shared/NodeTerminal"
 import * as _Acorn from "acorn"
 import * as _Crc32 from "crc-32"
 import * as _Crc32c from "crc-32/crc32c.js"
