@@ -165,7 +165,7 @@ export const list = Effect.fnUntraced(function* (type: string | undefined, wants
   if (shown.length > 0 || lack === undefined) {
     yield* printAll(shown.map(describe), shown.length === 0 ? none : tableOf([head, ...shown.map(cellsOf)]))
   }
-  if (shown.length === 0 && type !== undefined) yield* printError(typeIsSender)
+  if (shown.length === 0 && type !== undefined && lack === undefined) yield* printError(typeIsSender)
   if (found.length > limit) yield* printError(`There are more than these ${limit}. Raise --limit to see them.`)
   if (lack !== undefined || wantsAll) yield* mentionLetters(types)
   if (lack !== undefined) return yield* Effect.fail(lack)
