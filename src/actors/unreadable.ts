@@ -98,14 +98,12 @@ export const describeAside = (receivers: Receivers, { outbox }: Channels): Reado
       : faultOf(receivers, entry)
   const unreadable = Iterable.filter(outbox, (entry) => entry.kind === "failed" && faultOnRetry(entry) !== undefined)
   const [first] = unreadable
-  return first === undefined ? [] : [
-    `note: this version could not retry ${
-      Iterable.size(unreadable)
-    } of the messages and jobs that are set aside, such as ` +
-    `${first.service}.${first.procedure} from ${first.actor}: ${
-      faultOnRetry(first)
-    }. If you need them, first look at them ` +
-    'with "synod messages"',
+  if (first === undefined) return []
+  const count = Iterable.size(unreadable)
+  const example = `${first.service}.${first.procedure} from ${first.actor}: ${faultOnRetry(first)}`
+  return [
+    `note: this version could not retry ${count} of the messages and jobs that are set aside, such as ${example}. ` +
+    'If you need them, first look at them with "synod messages"',
   ]
 }
 
