@@ -95,7 +95,7 @@ export type Outcome<State, Result, Change> =
 /** The program of a handler. The values of Effect's `Clock` and `Random` come with the call. */
 export type Program<A, E = never, R = never> = Generator<Effect.Effect<unknown, E, R>, A, unknown>
 
-/** What a handler returns: it is a generator function, an `Effect.fn`, or any function that returns an Effect. */
+/** The result of calling a handler. A handler is a generator function, an `Effect.fn`, or any function that returns an Effect. */
 export type Body<A, E = never, R = never> = Program<A, E, R> | Effect.Effect<A, E, R>
 
 /** Required by a call of the service with this name. A service meets the requirement by listing it in `uses`. */

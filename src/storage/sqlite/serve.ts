@@ -15,7 +15,7 @@ import { cureOfDamageWhileRunning, DirectoryRefused, explain, Missing } from "./
 import { bytesIn } from "./files.ts"
 import type { Guard, MetaChange } from "./Records.ts"
 
-/** What the program and the operator of a node can do with its disk, beyond the contract of Storage. */
+/** The uses that a program and an operator have for the disk of a node, beyond the contract of Storage. */
 export interface SqliteDiskService {
   /**
    * Whether the disk replaced a lost one and the node has not recovered yet. Then it may have forgotten a promise, and

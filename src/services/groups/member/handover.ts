@@ -19,7 +19,7 @@ import { Meter } from "./Flow.ts"
 import { Backlog } from "./Inbox.ts"
 import { summaryOf } from "./summaryOf.ts"
 
-/** The text of a handover: `null` if the pieces are complete, or the reason why there are none. */
+/** The text of a handover: `null` if the pieces are complete, or the reason why they could not be sent. */
 const Outcome = Schema.fromJsonString(Schema.toCodecJson(Schema.Union([Schema.Null, TooLarge, Schema.String])))
 
 /** The side of the older members. */
