@@ -83,7 +83,7 @@ const rank = <K>(node: Node<K>, passes: (key: K) => boolean): number => {
 /** Receives a value that differs between two versions of a tree. It is `undefined` in the one that lacks it. */
 export type Visit<K, V> = (key: K, now: V | undefined, before: V | undefined) => void
 
-/** Whether a visitor has seen enough. It may still get a few more values. */
+/** Whether a slice of work has had its time. A visitor may still get a few more values after that. */
 export type IsOver = () => boolean
 
 type Level<K, V> = ReadonlyArray<Node<K, V>>

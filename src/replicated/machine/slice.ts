@@ -4,9 +4,9 @@
  * @module
  */
 import type { Option } from "effect"
+import type { IsOver } from "../../model/table/tree.ts"
 
-/** Whether a slice of work has had its time. */
-export type IsOver = () => boolean
+export type { IsOver }
 
 /** Begins a slice that lasts `limitMs`, or the usual time. */
 export type BeginSlice = (limitMs?: number) => IsOver
