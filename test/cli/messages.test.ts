@@ -99,6 +99,24 @@ inCluster("retries all of a type once and in their order, also beyond one page",
   expect([yield* textsOf("a"), yield* listed()]).toEqual([texts, []])
 }, { services: second.services })
 
+inCluster("purges the backlog of one actor, and leaves its timers and the messages of others", function* () {
+  yield* send("a", "no", "bug", ...Array.from({ length: 120 }, (_, n) => `behind ${n}`))
+  yield* run((room) => room.timer("close", { at: 1e13 }).Run({ script: 0 }))
+  yield* run(() => Inbox.send("a").Put({ text: "bug" }), { team: "acme", name: "attic" })
+  const key = '{ "team": "acme", "name": "hall" }'
+  expect(yield* said(Messages.purge("Room", key, false))).toEqual([
+    "nothing was deleted: add --yes to delete that actor's backlog of 122",
+  ])
+  expect(yield* said(Messages.purge("Room", "hall", true))).toEqual([
+    expect.stringContaining("nothing was deleted"),
+    expect.stringContaining("Write the key as"),
+  ])
+  expect(yield* said(Messages.purge("Room", key, true), true)).toEqual(['{"discarded":122}'])
+  const left = (yield* listed(true)).map(({ kind, sender }) => `${kind} of ${sender.key.name}`)
+  expect(left).toEqual(["message of attic", "timer of hall"])
+  expect(yield* textsOf("a")).toEqual([])
+}, { services: broken().services })
+
 it.live("the command line finds a timer of a running node, and discards it", () =>
   Effect.gen(function* () {
     const [directory, port] = [yield* (yield* FileSystem.FileSystem).makeTempDirectoryScoped(), freePorts()]
@@ -112,6 +130,8 @@ it.live("the command line finds a timer of a running node, and discards it", () 
     expect(timer).toMatchObject({ kind: "timer", timer: "close", due: "2286-11-20T17:46:40.000Z" })
     expect(yield* messages("retry")).toMatchObject({ code: 1, err: expect.stringContaining("Give an id, or --type") })
     expect(yield* messages("retry", "--type", "Room")).toMatchObject({ code: 0, out: "0 messages tried again" })
+    expect(yield* messages("purge", "--type", "Room", "--sender", JSON.stringify(timer.sender.key), "--yes"))
+      .toMatchObject({ code: 0, out: expect.stringContaining("nothing was deleted") })
     expect(yield* messages("discard", timer.id)).toMatchObject({
       code: 0,
       out: "the timer is discarded, and will not repeat",

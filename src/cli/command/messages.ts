@@ -47,6 +47,18 @@ const retry = Command.make(
   Command.withDescription("Tries one again now. Without an id, all of --type that are stuck or have failed"),
 )
 
+const purge = Command.make(
+  "purge",
+  {
+    ...client,
+    type: text("type", "NAME", "The type of the actor that has sent them"),
+    sender: text("sender", "KEY", "The key of that actor, as list shows it"),
+    isAgreed: boolean("yes", "Delete them. Without this flag, the command only counts them"),
+  },
+  ({ isAgreed, sender, type, ...at }) =>
+    asClient(at, Effect.flatMap(Modules.messages, ({ purge }) => purge(type, sender, isAgreed))),
+).pipe(withJson, Command.withDescription("Deletes all messages and jobs of one actor for good. Its timers stay"))
+
 export const messagesCommand = Command.make("messages").pipe(
   Command.withDescription("Shows and mends the messages, timers and jobs of actors"),
   Command.withSubcommands([
@@ -54,5 +66,6 @@ export const messagesCommand = Command.make("messages").pipe(
     forOne("show", "Prints one with its payload and its whole error"),
     retry,
     forOne("discard", "Deletes one for good. Those behind it go on. A job that runs is interrupted"),
+    purge,
   ]),
 )

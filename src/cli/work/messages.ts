@@ -3,11 +3,11 @@
  *
  * @module
  */
-import { Effect, Option, Result, Stream } from "effect"
+import { Array as Arr, Effect, Option, Predicate, Result, Schema, Stream } from "effect"
 import { createHash } from "node:crypto"
 import { contractOf } from "../../actors/admin.ts"
 import { leaseOf } from "../../actors/jobs/Progress.ts"
-import { type Entry, keyOf, type Variant, variantOf } from "../../actors/Outbox.ts"
+import { type Entry, type EntryKey, keyOf, type Variant, variantOf } from "../../actors/Outbox.ts"
 import { counted } from "../../internal/counted.ts"
 import { buckets, type Partition } from "../../model/Partition.ts"
 import type { Cursor } from "../../model/Table.ts"
@@ -248,4 +248,49 @@ export const discard = Effect.fnUntraced(function* (only: string | undefined, id
   if (!(yield* (yield* clientOf(keeper))._discard({ entry: keyOf(entry) }))) return yield* gone(id)
   const more = entry.kind === "timer" && entry.everyMs !== undefined ? ", and will not repeat" : ""
   yield* print({ discarded: 1 }, `the ${kindOf(entry)} is discarded${more}`)
+})
+
+/** The stored texts that a typed key may mean. The keys of one type are all strings or none is, so only one can match. */
+const textsOfKey = (typed: string): ReadonlyArray<string> =>
+  Option.match(Schema.decodeOption(Schema.fromJsonString(Schema.Json))(typed), {
+    onNone: () => [JSON.stringify(typed)],
+    onSome: (key) => Predicate.isString(key) ? [JSON.stringify(key)] : [JSON.stringify(key), JSON.stringify(typed)],
+  })
+
+/** The messages and jobs of one sender, in their order. */
+const backlogAt = (keeper: Keeper, sender: string): StoreCall<ReadonlyArray<EntryKey>> => {
+  const texts = textsOfKey(sender)
+  return entriesOf([keeper], false).pipe(
+    Stream.filter(({ entry }) => texts.includes(entry.actor) && entry.kind !== "timer"),
+    Stream.map(({ entry }) => keyOf(entry)),
+    Stream.runCollect,
+  )
+}
+
+/** The first of each lane goes last, so that none of the others begins meanwhile. Returns how many were still there. */
+const discardAt = Effect.fnUntraced(function* (keeper: Keeper, keys: ReadonlyArray<EntryKey>) {
+  const { _discard } = yield* clientOf(keeper)
+  const discardAll = (some: ReadonlyArray<EntryKey>) =>
+    Effect.filter(some, (entry) => _discard({ entry }), { concurrency })
+  const lanes = Object.values(Arr.groupBy(keys, ([, kind, lane]) => `${kind} ${lane}`))
+  const later = yield* discardAll(lanes.flatMap(Arr.tailNonEmpty))
+  const first = yield* discardAll(lanes.map(Arr.headNonEmpty))
+  return later.length + first.length
+})
+
+/** Deletes all messages and jobs of one actor for good. Its timers stay. */
+export const purge = Effect.fnUntraced(function* (type: string, sender: string, isAgreed: boolean) {
+  const { lack, types } = yield* typesOf(type)
+  if (lack !== undefined) return yield* Effect.fail(lack)
+  const backlogs = yield* Effect.forEach(types, (keeper) => backlogAt(keeper, sender))
+  const total = backlogs.flat().length
+  if (total === 0) {
+    yield* print({ discarded: 0 }, "no message or job of that actor waits, so nothing was deleted")
+    return yield* printError('Write the key as "synod messages list --all" shows it after the type of the sender.')
+  }
+  if (!isAgreed) return yield* failure(`nothing was deleted: add --yes to delete that actor's backlog of ${total}`)
+  const counts = yield* Effect.forEach(Arr.zip(types, backlogs), ([keeper, keys]) => discardAt(keeper, keys))
+  const discarded = counts.reduce((sum, count) => sum + count, 0)
+  yield* print({ discarded }, `that actor's backlog of ${discarded} is deleted`)
+  yield* mentionLetters(types)
 })
