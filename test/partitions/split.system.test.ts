@@ -2,7 +2,7 @@
 import { expect } from "@effect/vitest"
 import { Array as Arr, Clock, Effect, Fiber, Schedule, Schema, Stream } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
-import { Actor, Live, Migration, ReplicatedClient, Transaction } from "@synod/synod"
+import { Actor, Live, Migration, ReplicatedClient, Table, Transaction } from "@synod/synod"
 import { TestCluster } from "@synod/synod/testing"
 import { TableInfo } from "../../src/replicated/wire/rows.ts"
 import type { Services } from "../../src/serve/services.ts"
@@ -29,16 +29,15 @@ import {
 const reaches = (phase: string) =>
   Effect.repeat(report, { until: ({ split }) => split?.phase === phase, schedule: Schedule.spaced("20 millis") })
 
-/** The actors that a partition stores, whether it owns them or not. */
-const stored = Effect.gen(function* () {
+/** The rows that a partition stores, whether it owns them or not. */
+const rowsOf = Effect.fnUntraced(function* (service: string, table: string) {
   const { query } = yield* ReplicatedClient
-  const { exit } = yield* query(
-    { service: "Account", procedure: "~rows.Tables", payload: null, isLocal: true },
-    "linearizable",
-  )
+  const { exit } = yield* query({ service, procedure: "~rows.Tables", payload: null, isLocal: true }, "linearizable")
   const tables = Schema.decodeUnknownSync(Schema.Struct({ value: Schema.Array(TableInfo) }))(exit).value
-  return tables.find(({ name }) => name === "Account.actors")?.rows
+  return tables.find(({ name }) => name === `${service}.${table}`)?.rows
 })
+
+const stored = rowsOf("Account", "actors")
 
 /** Begins a split, and keeps it frozen with an open transaction that adds 100. Returns an effect that waits for both. */
 const freeze = Effect.fnUntraced(function* (key: string) {
@@ -77,6 +76,29 @@ inCluster("rows, timers, jobs and idempotency keys go along, and the old partiti
   yield* Effect.sleep("40 seconds")
   expect([yield* moving.Heard(), yield* moving.Balance()]).toEqual([["timer", "JOB"], 2])
 })
+
+const Book = Actor.make("Book", {
+  key: Schema.String,
+  rpcs: RpcGroup.make(Rpc.make("Fill"), Rpc.make("Count", { success: Schema.Int })),
+})
+
+const books = Actor.implement(Book, {
+  tables: { words: Table.schema(Schema.Struct({ word: Schema.String }), { key: ({ word }) => word }) },
+  handlers: {
+    *Fill(_, { words }) {
+      for (const end of ["a", "b"]) yield* words.set({ word: "x".repeat(1_100_000) + end })
+    },
+    Count: (_, { words }) => words.count(),
+  },
+})
+
+inCluster("a split removes the moved rows even if their keys fit into no call, and only those", function* () {
+  const book = yield* Book.client
+  yield* Effect.all([book(first).Fill(), book(fourth).Fill()])
+  yield* Effect.timeout(split, "1 minute")
+  expect([yield* book(first).Count(), yield* book(fourth).Count()]).toEqual([2, 2])
+  expect([yield* rowsOf("Book", "words"), yield* at(1, rowsOf("Book", "words"))]).toEqual([2, 2])
+}, { services: [books] })
 
 inCluster("calls and messages in all directions take effect once and in order across three splits", function* () {
   const [account, keys] = [yield* Account.client, [first, third, fourth]]

@@ -19,7 +19,7 @@ import { tablesWithin } from "../stored/moves.ts"
 import { type Fields, isBracketed, type RowPatch, whole } from "../stored/Patch.ts"
 import { isFields, isList, isRows } from "../stored/Stored.ts"
 import type { WriteSet } from "../WriteSet.ts"
-import { type Change, ofRows, type Page } from "./Page.ts"
+import { type Change, ofRemovals, ofRows, type Page } from "./Page.ts"
 import type { Placement } from "./Placement.ts"
 
 /** What is left of a page. It has room for at least one row. */
@@ -202,7 +202,10 @@ export class Transfer {
         return [this.kind === "copy" ? [key, whole(stored), weight, version, keys] : [key]]
       }
       const patches = scan.next(rows, budget, patchesOf).toArray()
-      if (patches.length > 0) yield ofRows(name, scan.path, patches)
+      if (patches.length === 0) continue
+      yield this.kind === "copy"
+        ? ofRows(name, scan.path, patches)
+        : ofRemovals(name, scan.path, patches.map(([key]) => key))
     }
   }
 }
