@@ -19,6 +19,9 @@ export const maxRunWeight = 2 ** 26
 /** How deep the JSON of a message, or of a job's payload or result, may nest. Decoding a deeper one may overflow the stack. */
 export const maxNesting = 2000
 
+/** The longest JSON of an entry's key. Workers and operators name entries in their calls, and a call must fit two keys in UTF-8. */
+export const maxKeyLength = 2 ** 17
+
 /** A message that waits longer than this is for a later day, and must leave room for today's. */
 export const laterMs = 86_400_000
 

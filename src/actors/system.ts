@@ -3,10 +3,13 @@
  *
  * @module
  */
+import { Iterable, Option } from "effect"
 import type * as RpcGroup from "effect/rpc/RpcGroup"
 import { contains } from "../model/Partition.ts"
 import { violated } from "../internal/invariant.ts"
 import * as Table from "../model/Table.ts"
+import { compare } from "../model/table/Key.ts"
+import { isLongerThan, startOf } from "../model/table/longKeys.ts"
 import type { Handlers, WhenFull } from "../replicated/ReplicatedService.ts"
 import * as Letters from "../services/partitions/letters.ts"
 import * as OfActors from "../services/stores/queue/ofActors.ts"
@@ -21,7 +24,7 @@ import * as Jobs from "./jobs/handlers.ts"
 import * as Lifecycle from "./jobs/lifecycle.ts"
 import * as Workers from "./jobs/procedures.ts"
 import * as Queues from "./jobs/queues.ts"
-import { fullPageWeight } from "./limits.ts"
+import { fullPageWeight, maxKeyLength } from "./limits.ts"
 import { type Now, nowOf } from "./Now.ts"
 import { type Entry, type Outbox, variantOf, withFault } from "./Outbox.ts"
 import { type State, type Type, withSystem } from "./Type.ts"
@@ -48,6 +51,23 @@ export const whenFull: WhenFull<Procedures> = {
   "~letters.Realign": letIn,
 }
 
+/**
+ * Earlier versions have stored keys that fit into no call. After such a one, the cursor is the start of the next lane. That skips the
+ * entries whose keys have the same start as the long one.
+ */
+const thatFits = (
+  outbox: Outbox,
+  range: { readonly index?: "faulty"; readonly after: Table.Cursor },
+): Option.Option<Table.Cursor> => {
+  const [, last] = range.after
+  if (!isLongerThan(last, maxKeyLength)) return Option.some(range.after)
+  const starts = Iterable.map(Table.range(outbox, range), ({ actor, kind, lane }) => startOf([actor, kind, lane]))
+  return Option.map(
+    Iterable.findFirst(starts, (start) => compare(start, last) > 0),
+    (start) => [range.index === undefined ? start : true, start],
+  )
+}
+
 /** Entries come with their payloads, so a page also ends by weight. */
 const pageOf = (outbox: Outbox, paging: Table.Paging, onlyFaulty: boolean): Table.Page<Entry> => {
   const range = onlyFaulty ? { after: paging.after, index: "faulty" } as const : { after: paging.after }
@@ -57,7 +77,8 @@ const pageOf = (outbox: Outbox, paging: Table.Paging, onlyFaulty: boolean): Tabl
     weight += payload.length
     if (weight > fullPageWeight || ++limit === paging.limit) break
   }
-  return Table.page(outbox, { ...paging, ...range, limit: Math.max(1, limit) })
+  const page = Table.page(outbox, { ...paging, ...range, limit: Math.max(1, limit) })
+  return { ...page, next: Option.flatMap(page.next, (after) => thatFits(outbox, { ...range, after })) }
 }
 
 /** A message that this version cannot read stays aside. In its lane, it would only hold up the others. */

@@ -9,6 +9,7 @@
  */
 import { Array as Arr, Clock, Effect, Order, Random } from "effect"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
+import { maxKeyLength } from "../limits.ts"
 import type { Feed, Feeds } from "./Feed.ts"
 import { Lease } from "./Lease.ts"
 import { maxJobsPerCall } from "./limits.ts"
@@ -139,12 +140,15 @@ export class Claimer {
     return sum(lines.map((line) => Math.max(0, line.feed.demand.running - this.endedIn(line).length)))
   }
 
-  /** The attempts that hold their leases only for a slow report. */
+  /** The attempts that hold their leases only for a slow report, as many as fit into a claim. */
   private endedIn({ reporting }: Line): ReadonlyArray<Held> {
     const nowMs = monotonicMs(this.clock)
-    return Arr.takeWhile(reporting.entries().take(maxJobsPerCall), ([, slowFromMs]) => slowFromMs <= nowMs).map((
-      [held],
-    ) => held)
+    const slow = Arr.takeWhile(reporting.entries().take(maxJobsPerCall), ([, slowFromMs]) => slowFromMs <= nowMs)
+    let length = 0
+    return Arr.takeWhile(
+      slow.map(([held]) => held),
+      ({ entry }) => (length += JSON.stringify(entry).length) <= maxKeyLength,
+    )
   }
 
   /** The lines that are worth a claim, those with fewer running attempts first. */

@@ -9,6 +9,7 @@ import type { Call, Handlers, Program } from "../../replicated/ReplicatedService
 import { freshId } from "../../services/Leases.ts"
 import { queueOf } from "../../services/stores/queue/ofActors.ts"
 import { countFailure } from "../../services/stores/queue/service.ts"
+import { maxKeyLength } from "../limits.ts"
 import { nowOf } from "../Now.ts"
 import * as Outbox from "../Outbox.ts"
 import { type State, type System, type Type, withSystem } from "../Type.ts"
@@ -108,7 +109,8 @@ function* claim(type: Type, before: Outbox, asked: Claim, call: Call) {
     jobs.push(begun.claimed)
     length += job.payload.length
   }
-  return { outbox, jobs, after }
+  // An earlier version may have taken a key that is too long for the next claim.
+  return { outbox, jobs, after: after.slice(0, maxKeyLength) }
 }
 
 /**

@@ -1,0 +1,50 @@
+/** Workers and operators name an entry by its key, so a key that fits into no call must not get in their way. */
+import { expect } from "@effect/vitest"
+import { Effect, Stream } from "effect"
+import { mencius } from "@synod/synod/variants"
+import { admin, defectOf, entries, Inbox, inbox, inCluster, Refused, room, run, textsOf } from "./fixture.ts"
+import { probe, reporting } from "./jobs/fixture.ts"
+
+const tooLong = "x".repeat(140_000)
+const limit = "the limit is 131072"
+
+const { enqueue, job } = probe(() => Effect.void)
+
+inCluster("an actor, a message, a timer or a job with too long a key is refused with the limit", function* () {
+  expect(yield* defectOf(run(() => Inbox.send(tooLong).Put({ text: "" })))).toContain(limit)
+  expect(yield* defectOf(run((room) => room.timer(tooLong, { after: 1 }).Run({ script: 0 })))).toContain(limit)
+  expect(yield* defectOf(enqueue(["a"], { orderBy: tooLong }))).toContain(limit)
+  expect(yield* defectOf(enqueue(["a"], {}, { team: "acme", name: tooLong }))).toContain(limit)
+  expect(yield* defectOf(run((room) => room.timer("\0".repeat(30_000), { after: 1 }).Run({ script: 0 }))))
+    .toContain(limit)
+  expect(yield* defectOf(run((room) => room.set({ topic: "" }), { team: "acme", name: tooLong }))).toContain(limit)
+  expect(yield* entries).toEqual([])
+}, { services: reporting(job) })
+
+inCluster("the jobs of an actor whose key is just below the limit run, and report", function* () {
+  yield* enqueue(["a", "b"], { orderBy: 1 }, { team: "acme", name: "€".repeat(130_000) })
+  yield* enqueue(["c"])
+  yield* Effect.sleep("5 seconds")
+  expect((yield* textsOf("ann")).toSorted()).toEqual(["a: done", "b: done", "c: done"])
+}, { services: reporting(job) })
+
+// Mencius has no such limit, and neither had earlier versions.
+inCluster("a list goes on after an entry whose key fits into no call", function* () {
+  for (const to of ["a".repeat(1_100_000), "b" + "\uffff".repeat(400_000), "c"]) {
+    yield* run(() => Inbox.send(to).Put({ text: "" }))
+  }
+  yield* Effect.sleep("1 second")
+  const { _messages } = yield* admin
+  for (const onlyFaulty of [true, false]) {
+    const pages = Stream.paginate(
+      undefined,
+      (after) =>
+        Effect.map(_messages({ limit: 1, onlyFaulty, after }), ({ next, rows }) => {
+          expect(JSON.stringify(next).length).toBeLessThan(10_000)
+          return [rows, next]
+        }),
+    )
+    const found = yield* Stream.runCollect(Stream.take(pages, 9))
+    expect(found.map(({ payload }) => JSON.parse(payload).key[0])).toEqual(["a", "b", "c"])
+  }
+}, { services: [room(), inbox(() => Effect.fail(new Refused()))], protocols: [mencius], protocol: "mencius" })
