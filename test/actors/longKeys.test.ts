@@ -1,6 +1,7 @@
 /** Workers and operators name an entry by its key, so a key that fits into no call must not get in their way. */
 import { expect } from "@effect/vitest"
 import { Effect, Stream } from "effect"
+import type { Table } from "@synod/synod"
 import { mencius } from "@synod/synod/variants"
 import { admin, defectOf, entries, Inbox, inbox, inCluster, Refused, room, run, textsOf } from "./fixture.ts"
 import { probe, reporting } from "./jobs/fixture.ts"
@@ -36,15 +37,12 @@ inCluster("a list goes on after an entry whose key fits into no call", function*
   yield* Effect.sleep("1 second")
   const { _messages } = yield* admin
   for (const onlyFaulty of [true, false]) {
-    const pages = Stream.paginate(
-      undefined,
-      (after) =>
-        Effect.map(_messages({ limit: 1, onlyFaulty, after }), ({ next, rows }) => {
-          expect(JSON.stringify(next).length).toBeLessThan(10_000)
-          return [rows, next]
-        }),
-    )
-    const found = yield* Stream.runCollect(Stream.take(pages, 9))
+    const pageAfter = Effect.fnUntraced(function* (after: Table.Cursor | null) {
+      const { next, rows } = yield* _messages({ limit: 1, onlyFaulty, ...after && { after } })
+      expect(JSON.stringify(next).length).toBeLessThan(10_000)
+      return [rows, next] as const
+    })
+    const found = yield* Stream.runCollect(Stream.take(Stream.paginate(null, pageAfter), 9))
     expect(found.map(({ payload }) => JSON.parse(payload).key[0])).toEqual(["a", "b", "c"])
   }
 }, { services: [room(), inbox(() => Effect.fail(new Refused()))], protocols: [mencius], protocol: "mencius" })
