@@ -46,6 +46,12 @@ export const Procedures = RpcGroup.make(
     success: Schema.Boolean,
   }),
   Rpc.make("_discard", { payload: { entry: EntryKey }, success: Schema.Boolean }),
+  // These two concern the messages and jobs of one actor, whose key is JSON. A purge deletes some of them.
+  Rpc.make("_backlog", { payload: { actor: Schema.String }, success: Schema.Natural }).annotate(ReadOnly, true),
+  Rpc.make("_purge", {
+    payload: { actor: Schema.String },
+    success: Schema.Struct({ purged: Schema.Natural, hasMore: Schema.Boolean }),
+  }),
 ).annotateRpcs(NeedsToken, true)
 
 export type Procedures = RpcGroup.Rpcs<typeof Procedures>

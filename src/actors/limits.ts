@@ -52,6 +52,9 @@ export const maxDepth = 16
 /** The most rows of a deleted actor that one step removes. */
 export const purgeRows = 64
 
+/** The most entries that one step of an operator's purge deletes. A slice of messages must add fewer. */
+export const purgeEntries = 512
+
 /** The longest error that is kept with a message, in UTF-16 units. */
 export const maxErrorLength = 1000
 

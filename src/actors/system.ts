@@ -15,6 +15,7 @@ import * as Letters from "../services/partitions/letters.ts"
 import * as OfActors from "../services/stores/queue/ofActors.ts"
 import { letIn } from "../services/stores/rows.ts"
 import * as Admin from "./admin.ts"
+import * as Backlog from "./backlog.ts"
 import * as Channels from "./Channels.ts"
 import * as ChannelTurns from "./channelTurns.ts"
 import type { Contract } from "./contract.ts"
@@ -38,6 +39,7 @@ export const proceduresOf = (contract: Contract): RpcGroup.RpcGroup<Procedures> 
 /** These go on while a node is full: they end work that was accepted, or make room. */
 export const whenFull: WhenFull<Procedures> = {
   _discard: letIn,
+  _purge: letIn,
   _claim: letIn,
   _renew: letIn,
   _report: letIn,
@@ -122,6 +124,13 @@ export const handlersOf = (type: Type, receivers: Receivers): Handlers<Procedure
       const entry = type.entryAt(state, key, call.partition)
       if (entry === undefined) return [state, false]
       return [withSystem(state, { outbox: Lifecycle.discard(state.system.outbox, entry, yield* nowOf(call)) }), true]
+    },
+    *_backlog(state, { actor }) {
+      return [state, Backlog.sizeOf(state.system.outbox, actor)]
+    },
+    *_purge(state, { actor }, call) {
+      const { outbox, ...answer } = Backlog.purge(type, state.system.outbox, actor, call, yield* nowOf(call))
+      return [withSystem(state, { outbox }), answer]
     },
     *"~letters.Waiting"(state, { after, limit, range }) {
       return [state, ChannelTurns.waiting(state.system, range, after, limit)]

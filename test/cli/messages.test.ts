@@ -8,7 +8,7 @@ import { TestCluster } from "@synod/synod/testing"
 import { Json } from "../../src/cli/output.ts"
 import * as Messages from "../../src/cli/work/messages.ts"
 import type { StoreCall } from "../../src/cli/work/Store.ts"
-import { Inbox, inbox, inCluster, Refused, room, run, textsOf } from "../actors/fixture.ts"
+import { Inbox, inbox, inCluster, Refused, Room, room, run, script, textsOf } from "../actors/fixture.ts"
 import { deployed } from "../serve/fixture.ts"
 import { command } from "./inProcess.ts"
 import { freePorts } from "./program.ts"
@@ -100,22 +100,36 @@ inCluster("retries all of a type once and in their order, also beyond one page",
 }, { services: second.services })
 
 inCluster("purges the backlog of one actor, and leaves its timers and the messages of others", function* () {
-  yield* send("a", "no", "bug", ...Array.from({ length: 120 }, (_, n) => `behind ${n}`))
+  yield* send("a", "no", "bug", ...Array.from({ length: 600 }, (_, n) => `behind ${n}`))
   yield* run((room) => room.timer("close", { at: 1e13 }).Run({ script: 0 }))
   yield* run(() => Inbox.send("a").Put({ text: "bug" }), { team: "acme", name: "attic" })
   const key = '{ "team": "acme", "name": "hall" }'
   expect(yield* said(Messages.purge("Room", key, false))).toEqual([
-    "nothing was deleted: add --yes to delete that actor's backlog of 122",
+    "nothing was deleted: add --yes to delete that actor's backlog of 602",
   ])
   expect(yield* said(Messages.purge("Room", "hall", true))).toEqual([
     expect.stringContaining("nothing was deleted"),
-    expect.stringContaining("Write the key as"),
+    expect.stringContaining("Write the key"),
   ])
-  expect(yield* said(Messages.purge("Room", key, true), true)).toEqual(['{"discarded":122}'])
+  expect(yield* said(Messages.purge("Room", key, true), true)).toEqual(['{"discarded":602}'])
   const left = (yield* listed(true)).map(({ kind, sender }) => `${kind} of ${sender.key.name}`)
   expect(left).toEqual(["message of attic", "timer of hall"])
   expect(yield* textsOf("a")).toEqual([])
 }, { services: broken().services })
+
+inCluster("a purge ends an actor that keeps sending to itself", function* () {
+  let steps = 0
+  const step: { script: number } = script((room) =>
+    Effect.andThen(Effect.sync(() => steps++), Room.send(room.key).Run(step))
+  )
+  yield* run((room) => Room.send(room.key).Run(step))
+  expect(yield* said(Messages.purge("Room", '{"team":"acme","name":"hall"}', true))).toEqual([
+    "that actor's backlog of 1 is deleted",
+  ])
+  const before = steps
+  yield* Effect.sleep("1 second")
+  expect([before > 1, steps, yield* listed(true)]).toEqual([true, before, []])
+})
 
 it.live("the command line finds a timer of a running node, and discards it", () =>
   Effect.gen(function* () {

@@ -268,6 +268,10 @@ export const discard = (outbox: Outbox, entry: Outbox.Entry, { nowMs }: Now): Ou
   return held === undefined ? Outbox.remove(outbox, entry, nowMs) : Table.set(outbox, held)
 }
 
+/** Whether a job is gone as soon as its attempt has stopped. */
+export const isDiscarded = ({ progress }: Outbox.Entry): boolean =>
+  progress?.stage._tag === "Stopping" && progress.stage.ending === null
+
 type Name = readonly [actor: string, job: string, name: string]
 
 /** A handler must not wait for an index. So while that is being built, it goes through the jobs of its actor. */

@@ -23,7 +23,7 @@ import { type Now, nowOf } from "../Now.ts"
 import * as Outbox from "../Outbox.ts"
 import { type State, type Type, withSystem } from "../Type.ts"
 import { failure } from "./failures.ts"
-import { discard, stop } from "./lifecycle.ts"
+import { discard, isDiscarded, stop } from "./lifecycle.ts"
 import { maxJobsPerCall } from "./limits.ts"
 import { placeOf, type Progress, stateOf } from "./Progress.ts"
 
@@ -108,9 +108,6 @@ function* find(type: Type, state: State, { id, queue }: Named, { partition }: Ca
   const isFound = entry !== undefined && queueOf(entry.procedure) === queue && type.isOwned(entry, partition)
   return isFound ? entry : yield* new JobNotFound({ queue, id })
 }
-
-const isDiscarded = ({ progress }: Outbox.Entry): boolean =>
-  progress?.stage._tag === "Stopping" && progress.stage.ending === null
 
 export const handlersOf = (type: Type): Handlers<Procedures, State, never> => ({
   *_queueCount(state, asked, call) {

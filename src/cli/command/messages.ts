@@ -52,8 +52,8 @@ const purge = Command.make(
   {
     ...client,
     type: text("type", "NAME", "The type of the actor that has sent them"),
-    sender: text("sender", "KEY", "The key of that actor, as list shows it"),
-    isAgreed: boolean("yes", "Delete them. Without this flag, the command only counts them"),
+    sender: text("sender", "KEY", "The key of that actor, as show prints it"),
+    isAgreed: boolean("yes", "Delete them. Without this flag, the command only says how many it would delete"),
   },
   ({ isAgreed, sender, type, ...at }) =>
     asClient(at, Effect.flatMap(Modules.messages, ({ purge }) => purge(type, sender, isAgreed))),

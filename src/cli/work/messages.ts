@@ -3,11 +3,11 @@
  *
  * @module
  */
-import { Array as Arr, Effect, Option, Predicate, Result, Schema, Stream } from "effect"
+import { Array as Arr, Effect, Number, Option, Predicate, Result, Schema, Stream } from "effect"
 import { createHash } from "node:crypto"
 import { contractOf } from "../../actors/admin.ts"
 import { leaseOf } from "../../actors/jobs/Progress.ts"
-import { type Entry, type EntryKey, keyOf, type Variant, variantOf } from "../../actors/Outbox.ts"
+import { type Entry, keyOf, type Variant, variantOf } from "../../actors/Outbox.ts"
 import { counted } from "../../internal/counted.ts"
 import { buckets, type Partition } from "../../model/Partition.ts"
 import type { Cursor } from "../../model/Table.ts"
@@ -257,40 +257,42 @@ const textsOfKey = (typed: string): ReadonlyArray<string> =>
     onSome: (key) => Predicate.isString(key) ? [JSON.stringify(key)] : [JSON.stringify(key), JSON.stringify(typed)],
   })
 
-/** The messages and jobs of one sender, in their order. */
-const backlogAt = (keeper: Keeper, sender: string): StoreCall<ReadonlyArray<EntryKey>> => {
-  const texts = textsOfKey(sender)
-  return entriesOf([keeper], false).pipe(
-    Stream.filter(({ entry }) => texts.includes(entry.actor) && entry.kind !== "timer"),
-    Stream.map(({ entry }) => keyOf(entry)),
-    Stream.runCollect,
-  )
+/** A purge gives up once it has deleted so many more than it found at its start. */
+const maxGrowth = 100_000
+
+/** An actor in one partition, and how many messages and jobs it has there. */
+interface Backlog extends Keeper {
+  readonly actor: string
+  readonly size: number
 }
 
-/** The first of each lane goes last, so that none of the others begins meanwhile. Returns how many were still there. */
-const discardAt = Effect.fnUntraced(function* (keeper: Keeper, keys: ReadonlyArray<EntryKey>) {
-  const { _discard } = yield* clientOf(keeper)
-  const discardAll = (some: ReadonlyArray<EntryKey>) =>
-    Effect.filter(some, (entry) => _discard({ entry }), { concurrency })
-  const lanes = Object.values(Arr.groupBy(keys, ([, kind, lane]) => `${kind} ${lane}`))
-  const later = yield* discardAll(lanes.flatMap(Arr.tailNonEmpty))
-  const first = yield* discardAll(lanes.map(Arr.headNonEmpty))
-  return later.length + first.length
+const backlogOf = Effect.fnUntraced(function* (keeper: Keeper, actor: string) {
+  return { ...keeper, actor, size: yield* (yield* clientOf(keeper))._backlog({ actor }) } satisfies Backlog
+})
+
+const purgeAt = Effect.fnUntraced(function* ({ actor, size, ...keeper }: Backlog) {
+  const { _purge } = yield* clientOf(keeper)
+  for (let total = 0; total <= size + maxGrowth;) {
+    const { hasMore, purged } = yield* _purge({ actor })
+    total += purged
+    if (!hasMore) return total
+  }
+  return yield* failure("the backlog grows faster than it is deleted; stop whatever calls that actor, and try again")
 })
 
 /** Deletes all messages and jobs of one actor for good. Its timers stay. */
 export const purge = Effect.fnUntraced(function* (type: string, sender: string, isAgreed: boolean) {
   const { lack, types } = yield* typesOf(type)
   if (lack !== undefined) return yield* Effect.fail(lack)
-  const backlogs = yield* Effect.forEach(types, (keeper) => backlogAt(keeper, sender))
-  const total = backlogs.flat().length
-  if (total === 0) {
+  const all = yield* Effect.forEach(Arr.cartesian(types, textsOfKey(sender)), (pair) => backlogOf(...pair))
+  const backlogs = all.filter(({ size }) => size > 0)
+  if (backlogs.length === 0) {
     yield* print({ discarded: 0 }, "no message or job of that actor waits, so nothing was deleted")
-    return yield* printError('Write the key as "synod messages list --all" shows it after the type of the sender.')
+    return yield* printError('Write the key of the sender as "synod messages show" prints it, without its type.')
   }
-  if (!isAgreed) return yield* failure(`nothing was deleted: add --yes to delete that actor's backlog of ${total}`)
-  const counts = yield* Effect.forEach(Arr.zip(types, backlogs), ([keeper, keys]) => discardAt(keeper, keys))
-  const discarded = counts.reduce((sum, count) => sum + count, 0)
+  const size = Number.sumAll(backlogs.map(({ size }) => size))
+  if (!isAgreed) return yield* failure(`nothing was deleted: add --yes to delete that actor's backlog of ${size}`)
+  const discarded = Number.sumAll(yield* Effect.forEach(backlogs, purgeAt))
   yield* print({ discarded }, `that actor's backlog of ${discarded} is deleted`)
   yield* mentionLetters(types)
 })
