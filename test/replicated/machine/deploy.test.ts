@@ -312,6 +312,14 @@ describe("An index", () => {
     expect(filled(200).deploy(Exact, none(Exact)).look(idOf("user7"))).toBe(7)
   })
 
+  it("of a few long rows is built in slices, so that no write set holds them all", () => {
+    const long = Array.from({ length: 8 }, (_, id) => ({ id, email: `${id}`.repeat(300_000) }))
+    const service = new Deployed(Users, none(Users)).do(Table.setMany(long)).deploy(Exact, none(Exact))
+    expect(() => service.look(idOf("none"))).toThrow("is being rebuilt")
+    expect(service.settle()).toBeGreaterThan(4)
+    expect(service.look(idOf("7".repeat(300_000)))).toBe(7)
+  })
+
   it("of a large table is built in slices. Only the calls that need it wait, even if they catch the error", () => {
     const service = filled(4000).deploy(Exact, none(Exact))
     service.do((all) => Table.modify(Table.remove(all, 1), 3999, (user) => ({ ...user })))

@@ -14,6 +14,7 @@ import { type Definition, unplacedIn, weightFunction, weights } from "../../../m
 import { compare, type Key } from "../../../model/table/Key.ts"
 import { type Header, lentRows, Row, type Rows, type Stored } from "../../../model/table/Rows.ts"
 import { type Source, TableValue } from "../../../model/table/value.ts"
+import { bytesOfRow } from "../deploy/room.ts"
 import { OnStore } from "../rows/OnStore.ts"
 import { type BeginSlice, type IsOver, untimed } from "../slice.ts"
 import { diff } from "../stored/Patch.ts"
@@ -245,13 +246,17 @@ export class TableCodec implements Codec {
     return rows !== undefined && rows.size <= knobs.rowsIndexedAtOnce && this.incompleteIn(rows).length > 0
   }
 
-  /** If that takes too long, it leaves the rows to the leader's slices. */
+  /** If that takes too long, or would make too long a write set, it leaves the rows to the leader's slices. */
   private rebuilt(rows: Rows, context: Context, sampling: Sampling): Rows {
     if (context.buildsIndexes === true) context.onLoad?.(rows)
     const draft = this.completed(rows)
+    const maySlice = this.parts.path !== undefined && context.buildsIndexes !== true && context.beginSlice !== undefined
+    let bytes = 0
     for (const [key, row] of rows.entries()) {
-      if (sampling.isOver) return rows
-      draft.put(key, sampling.time(() => this.renewed(key, row, rows.header, context)), row)
+      if (sampling.isOver || bytes >= knobs.backfillLength) return rows
+      const renewed = sampling.time(() => this.renewed(key, row, rows.header, context))
+      if (maySlice && renewed !== row) bytes += bytesOfRow(key, renewed)
+      draft.put(key, renewed, row)
     }
     return draft
   }
