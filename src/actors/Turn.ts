@@ -21,6 +21,7 @@ import { NewRows } from "./deletion/NewRows.ts"
 import { beginPurge } from "./deletion/purge.ts"
 import { cancelNamed } from "./jobs/lifecycle.ts"
 import * as limits from "./limits.ts"
+import { problemOfNesting } from "./nesting.ts"
 import { nowOf } from "./Now.ts"
 import * as Outbox from "./Outbox.ts"
 import { isReplayed, lackOfRoom } from "./replayed.ts"
@@ -29,7 +30,6 @@ import { type Change, ownTable, type SharedTable } from "./tables.ts"
 import { type Dates, datesOf } from "./timing.ts"
 import { rowKeyOf, type State, tableIn, type Type, withSystem, withTable } from "./Type.ts"
 import type { Own } from "./types.ts"
-import { type Named, problemOfActorKey, problemOfKey, problemOfNesting } from "./unfit.ts"
 
 const nameOf = ({ name, text }: Address): string => text === "null" ? name : `${name} ${text}`
 
@@ -116,7 +116,6 @@ export class Turn implements Running {
 
   private write(state: unknown): unknown {
     this.checkWrite()
-    this.checkOwnKey()
     this.state = withTable(this.state, "actors", Table.set(this.state.actors, this.type.states.wrap(this.key, state)))
     return state
   }
@@ -139,12 +138,6 @@ export class Turn implements Running {
   private create(): void {
     if (isReplayed(this.info)) this.checkNotDeleted()
     if (!Table.has(this.state.actors, this.rowKey)) this.write(this.type.initial)
-  }
-
-  /** A list of actors could not go on after one whose key fits into no call. Those of earlier versions stay. */
-  private checkOwnKey(): void {
-    const problem = isReplayed(this.info) ? undefined : problemOfActorKey(this.rowKey)
-    if (problem !== undefined && !Table.has(this.state.actors, this.rowKey)) throw new Error(problem)
   }
 
   private checkWrite(): void {
@@ -263,7 +256,6 @@ export class Turn implements Running {
     }
     return Effect.zipWith(this.draftOf(message), this.date, (draft, todayMs) => {
       this.checkWrite()
-      this.checkKey({ actor: draft.actor, kind: "timer", lane: name })
       this.create()
       const dates = this.delayed(datesOf("a timer", timing, todayMs), todayMs)
       this.setOutbox(Table.set(this.outbox, { ...draft, kind: "timer", lane: name, number: 0, dueMs: null, ...dates }))
@@ -302,11 +294,6 @@ export class Turn implements Running {
     return JSON.stringify(payload)
   }
 
-  private checkKey(draft: Named): void {
-    const problem = isReplayed(this.info) ? undefined : problemOfKey(draft)
-    if (problem !== undefined) throw new Error(problem)
-  }
-
   private storedCaller(hasMiddleware: boolean): Effect.Effect<Pick<Outbox.Draft, "provided">> {
     return Effect.map(Effect.context<never>(), (context) => {
       const provided = this.type.encodeCaller(context, hasMiddleware, this.info)
@@ -317,7 +304,6 @@ export class Turn implements Running {
   private append(draft: Outbox.Draft, isLater = false): Effect.Effect<void> {
     return Effect.map(Clock.currentTimeMillis, (nowMs) => {
       this.checkWrite()
-      this.checkKey(draft)
       const findLast = draft.kind === "job" && !isReplayed(this.info) ? Outbox.lastBeforeGap : Outbox.lastOf
       this.setOutbox(Outbox.append(this.outbox, this.admit(draft, isLater), nowMs, findLast))
     })

@@ -19,7 +19,7 @@ export const maxRunWeight = 2 ** 26
 /** How deep the JSON of a message, or of a job's payload or result, may nest. Decoding a deeper one may overflow the stack. */
 export const maxNesting = 2000
 
-/** The longest JSON of an entry's key. Workers and operators name entries in their calls, and a call must fit two keys in UTF-8. */
+/** The longest JSON of a key that a cursor or a claim carries. A call must fit two of those in UTF-8. */
 export const maxKeyLength = 2 ** 17
 
 /** A message that waits longer than this is for a later day, and must leave room for today's. */

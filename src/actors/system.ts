@@ -54,7 +54,7 @@ export const whenFull: WhenFull<Procedures> = {
 }
 
 /**
- * Earlier versions have stored keys that fit into no call. After such a one, the cursor is the start of the next lane. That skips the
+ * A key may fit into no call. After a very long one, the cursor is the start of the next lane. That skips the
  * entries whose keys have the same start as the long one.
  */
 const thatFits = (

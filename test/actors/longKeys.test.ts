@@ -2,34 +2,18 @@
 import { expect } from "@effect/vitest"
 import { Effect, Stream } from "effect"
 import type { Table } from "@synod/synod"
-import { mencius } from "@synod/synod/variants"
-import { admin, defectOf, entries, Inbox, inbox, inCluster, Refused, room, run, textsOf } from "./fixture.ts"
+import { admin, Inbox, inbox, inCluster, Refused, room, run, textsOf } from "./fixture.ts"
 import { probe, reporting } from "./jobs/fixture.ts"
-
-const tooLong = "x".repeat(140_000)
-const limit = "the limit is 131072"
 
 const { enqueue, job } = probe(() => Effect.void)
 
-inCluster("an actor, a message, a timer or a job with too long a key is refused with the limit", function* () {
-  expect(yield* defectOf(run(() => Inbox.send(tooLong).Put({ text: "" })))).toContain(limit)
-  expect(yield* defectOf(run((room) => room.timer(tooLong, { after: 1 }).Run({ script: 0 })))).toContain(limit)
-  expect(yield* defectOf(enqueue(["a"], { orderBy: tooLong }))).toContain(limit)
-  expect(yield* defectOf(enqueue(["a"], {}, { team: "acme", name: tooLong }))).toContain(limit)
-  expect(yield* defectOf(run((room) => room.timer("\0".repeat(30_000), { after: 1 }).Run({ script: 0 }))))
-    .toContain(limit)
-  expect(yield* defectOf(run((room) => room.set({ topic: "" }), { team: "acme", name: tooLong }))).toContain(limit)
-  expect(yield* entries).toEqual([])
-}, { services: reporting(job) })
-
-inCluster("the jobs of an actor whose key is just below the limit run, and report", function* () {
-  yield* enqueue(["a", "b"], { orderBy: 1 }, { team: "acme", name: "€".repeat(130_000) })
+inCluster("the jobs of an actor with a very long key run, and so do those of others", function* () {
+  yield* enqueue(["a", "b"], { orderBy: 1 }, { team: "acme", name: "€".repeat(300_000) })
   yield* enqueue(["c"])
   yield* Effect.sleep("5 seconds")
   expect((yield* textsOf("ann")).toSorted()).toEqual(["a: done", "b: done", "c: done"])
 }, { services: reporting(job) })
 
-// Mencius has no such limit, and neither had earlier versions.
 inCluster("a list goes on after an entry whose key fits into no call", function* () {
   for (const to of ["a".repeat(1_100_000), "b" + "\uffff".repeat(400_000), "c"]) {
     yield* run(() => Inbox.send(to).Put({ text: "" }))
@@ -45,4 +29,4 @@ inCluster("a list goes on after an entry whose key fits into no call", function*
     const found = yield* Stream.runCollect(Stream.take(Stream.paginate(null, pageAfter), 9))
     expect(found.map(({ payload }) => JSON.parse(payload).key[0])).toEqual(["a", "b", "c"])
   }
-}, { services: [room(), inbox(() => Effect.fail(new Refused()))], protocols: [mencius], protocol: "mencius" })
+}, { services: [room(), inbox(() => Effect.fail(new Refused()))] })

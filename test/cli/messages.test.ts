@@ -99,6 +99,20 @@ inCluster("retries all of a type once and in their order, also beyond one page",
   expect([yield* textsOf("a"), yield* listed()]).toEqual([texts, []])
 }, { services: second.services })
 
+const third = broken()
+
+inCluster("a retry of all leaves out a message whose keys fit into no call, and a purge deletes it", function* () {
+  yield* Effect.all([send("a".repeat(1_100_000), "no"), send("b", "no")])
+  yield* Effect.sleep("1 second")
+  third.world.isMended = true
+  expect(yield* said(Messages.retryAll("Room"))).toEqual([
+    "1 message tried again",
+    expect.stringContaining("Left out: 1"),
+  ])
+  expect(yield* textsOf("b")).toEqual(["no"])
+  expect(yield* said(Messages.purge("Room", '{"team":"acme","name":"hall"}', true), true)).toEqual(['{"discarded":1}'])
+}, { services: third.services })
+
 inCluster("purges the backlog of one actor, and leaves its timers and the messages of others", function* () {
   yield* send("a", "no", "bug", ...Array.from({ length: 600 }, (_, n) => `behind ${n}`))
   yield* run((room) => room.timer("close", { at: 1e13 }).Run({ script: 0 }))

@@ -24,7 +24,7 @@ import type { ReplicatedClient } from "../../replicated/client/ReplicatedClient.
 import { shortenDefect } from "../../replicated/machine/longDefects.ts"
 import { toMs } from "../../services/stores/rows.ts"
 import { HostCommand } from "../../services/workers.ts"
-import { problemOfNesting } from "../unfit.ts"
+import { problemOfNesting } from "../nesting.ts"
 import { faultIn } from "../unreadable.ts"
 import { failure, failureOfSize, shortened } from "./failures.ts"
 import { Intake } from "./Intake.ts"

@@ -109,7 +109,7 @@ function* claim(type: Type, before: Outbox, asked: Claim, call: Call) {
     jobs.push(begun.claimed)
     length += job.payload.length
   }
-  // An earlier version may have taken a key that is too long for the next claim.
+  // The next claim must fit into a call, whatever the length of that key.
   return { outbox, jobs, after: after.slice(0, maxKeyLength) }
 }
 

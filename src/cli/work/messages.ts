@@ -217,8 +217,18 @@ export const retry = Effect.fnUntraced(function* (only: string | undefined, id: 
   return yield* failure(`the ${kindOf(entry)} only waits for its turn or its date: it needs no retry`)
 })
 
+/** A call takes a megabyte, and needs some of that for itself. */
+const maxKeyBytes = 2 ** 20 - 2 ** 10
+
+const fitsCall = (entry: Entry): boolean => new TextEncoder().encode(JSON.stringify(keyOf(entry))).length <= maxKeyBytes
+
+const tooLong = (count: number): string =>
+  `Left out: ${counted(count, "message")} whose keys fit into no call. "synod messages purge" can delete those.`
+
 const retryAt = Effect.fnUntraced(function* (keeper: Keeper) {
-  const faulty = yield* Stream.runCollect(entriesOf([keeper], true))
+  const all = yield* Stream.runCollect(entriesOf([keeper], true))
+  const faulty = all.filter(({ entry }) => fitsCall(entry))
+  if (faulty.length < all.length) yield* printError(tooLong(all.length - faulty.length))
   const { _retry } = yield* clientOf(keeper)
   const lanes = Map.groupBy(faulty.map(({ entry }) => entry), ({ actor, lane }) => JSON.stringify([actor, lane]))
   // Older nodes do not know that field, and stop no entry.

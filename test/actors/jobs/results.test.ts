@@ -5,7 +5,6 @@ import { Workflow } from "effect/workflow"
 import { type Actor, Job } from "@synod/synod"
 import { WorkflowEngine, WorkflowJob } from "@synod/synod/effect"
 import { TestCluster } from "@synod/synod/testing"
-import { mencius } from "@synod/synod/variants"
 import { contractOf } from "../../../src/actors/contract.ts"
 import { sourceOf } from "../../../src/actors/jobs/procedures.ts"
 import { keyOf } from "../../../src/actors/Outbox.ts"
@@ -166,12 +165,11 @@ inCluster("the result of a job waits if the version that sees it end has no hand
   expect(yield* textsOf("ann")).toEqual(['"a" A'])
 }, reporting(awaited.job))
 
-// Other protocols refuse it when it is enqueued, but earlier versions did not.
 const unreportable = hook()
 inCluster("a job whose orderBy would not fit into a report fails before it runs", function* () {
   yield* Effect.andThen(unreportable.enqueue("x".repeat(2 ** 20), "a"), Effect.sleep("2 seconds"))
   expect([unreportable.attempts, yield* textsOf("ann")]).toEqual([[], [expect.stringContaining("its orderBy")]])
-}, { ...reporting(unreportable.job), protocols: [mencius], protocol: "mencius" })
+}, reporting(unreportable.job))
 
 const Fetch = Job.make("Fetch", {
   payload: Schema.Null,
