@@ -223,7 +223,8 @@ const maxKeyBytes = 2 ** 20 - 2 ** 10
 const fitsCall = (entry: Entry): boolean => new TextEncoder().encode(JSON.stringify(keyOf(entry))).length <= maxKeyBytes
 
 const tooLong = (count: number): string =>
-  `Left out: ${counted(count, "message")} whose keys fit into no call. "synod messages purge" can delete those.`
+  `Left out: ${counted(count, "message")} whose keys fit into no call. ` +
+  'If the sender has a short key, "synod messages purge" deletes them.'
 
 const retryAt = Effect.fnUntraced(function* (keeper: Keeper) {
   const all = yield* Stream.runCollect(entriesOf([keeper], true))
