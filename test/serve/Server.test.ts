@@ -121,14 +121,16 @@ it.live("A node serves its program, reports its formats, and traces its work if 
   Effect.gen(function* () {
     const [directory, traceDirectory] = [yield* newDirectory, yield* newDirectory]
     const settings = { ...right, directory, traceDirectory, secret: Redacted.make(right.secret), snapshotBytes: 1000 }
+    // A trace shows only the start of each text. A value of this length is a text of its own, wherever its write set has it.
+    const value = "green".repeat(20)
     const use = Effect.gen(function* () {
-      yield* (yield* KeyValue.client).Put({ key: "colour", value: "green" })
+      yield* (yield* KeyValue.client).Put({ key: "colour", value })
       return yield* (yield* ReplicatedClient).status
     })
     expect(yield* Effect.provide(use, deployed(settings))).toMatchObject([
       { status: { success: { formats: { disk: 7, image: 8 }, rules: 3 } } },
     ])
-    expect(readFileSync(`${traceDirectory}/a.jsonl`, "utf8")).toContain("green")
+    expect(readFileSync(`${traceDirectory}/a.jsonl`, "utf8")).toContain(value)
   }).pipe(Effect.provideService(References.MinimumLogLevel, "None")))
 
 it.live("A node keeps what a handler took from crypto.randomUUID, Date.now and the locale", () =>
