@@ -12,7 +12,8 @@
  */
 import { Array as Arr, Cause, Clock, Cron, type Duration, Effect, Exit, Option, Pull, Result, Schedule } from "effect"
 import { type Decision, type ScheduleCallback, withScheduleCallbacks } from "../../internal/private/effect.ts"
-import { keptSchedules, recentSteps, turningSteps } from "./limits.ts"
+import { Recent } from "../../internal/Recent.ts"
+import { keptErrors, keptSchedules, recentSteps, turningSteps } from "./limits.ts"
 import type { History, Mark } from "./Progress.ts"
 
 type AnySchedule = Schedule.Schedule<unknown, unknown, unknown>
@@ -98,13 +99,20 @@ interface Running {
   /** Its last step. */
   readonly mark: Mark
   readonly startMs: number
-  readonly input: unknown
-  readonly decision: Decision
+  readonly duration: Duration.Duration
 }
+
+/** The error of a step, and what the Schedule has made of it. */
+type Values = Pick<Schedule.Metadata, "input" | "output">
 
 /** What a Schedule says after a failed attempt. */
 export type Verdict =
-  | { readonly _tag: "Retry"; readonly pause: Duration.Duration; readonly history: History; readonly running: Running }
+  | {
+    readonly _tag: "Retry"
+    readonly pause: Duration.Duration
+    readonly history: History
+    readonly running: Running & Values
+  }
   | { readonly _tag: "GiveUp" }
   | { readonly _tag: "Broken"; readonly cause: Cause.Cause<unknown> }
 
@@ -112,8 +120,9 @@ const noSteps: History = { steps: 0, marks: [] }
 
 /** The Schedules of the jobs of one name, in one process. */
 export class Retries {
-  /** By the ids of their jobs, the least recently used first. */
-  private readonly kept = new Map<string, Running>()
+  /** By the ids of their jobs. */
+  private readonly kept = new Recent<Running>(keptSchedules)
+  private readonly values = new Recent<Values>(keptErrors)
   private readonly schedule: AnySchedule
 
   constructor(schedule: AnySchedule) {
@@ -135,20 +144,21 @@ export class Retries {
         if (Exit.isFailure(exit)) {
           return Pull.isDoneCause(exit.cause) ? { _tag: "GiveUp" } : { _tag: "Broken", cause: exit.cause }
         }
-        const running = { step, mark, startMs: history.marks[0]?.atMs ?? atMs, input: error, decision: exit.value }
-        return { _tag: "Retry", pause: exit.value[1], history: extended(history, mark), running }
+        const [output, duration] = exit.value
+        const running = { step, mark, startMs: history.marks[0]?.atMs ?? atMs, input: error, output, duration }
+        return { _tag: "Retry", pause: duration, history: extended(history, mark), running }
       },
     )
 
   /** Call it once the job has stored the history of this verdict. */
-  keep(id: string, running: Running): void {
+  keep(id: string, { input, output, ...running }: Running & Values): void {
     this.kept.set(id, running)
-    const [oldest] = this.kept.keys()
-    if (oldest !== undefined && this.kept.size > keptSchedules) this.kept.delete(oldest)
+    this.values.set(id, { input, output })
   }
 
   forget(id: string): void {
     this.kept.delete(id)
+    this.values.delete(id)
   }
 
   /** `Schedule.CurrentMetadata` for the next attempt. Only the process that took the last step has its input and output. */
@@ -165,7 +175,7 @@ export class Retries {
       now: last.atMs,
       elapsed: last.atMs - first.atMs,
       elapsedSincePrevious: last.atMs - (history?.marks.at(-2) ?? last).atMs,
-      ...own && { input: own.input, output: own.decision[0], duration: own.decision[1] },
+      ...own && { ...this.values.get(id), duration: own.duration },
     }
   }
 
@@ -179,7 +189,7 @@ export class Retries {
         ({ mark, startMs }) => startMs === marks[0]?.atMs && mark.step < steps,
       ),
     )
-    this.kept.delete(id)
+    this.forget(id)
     const step: Step = known?.step ?? (yield* backdated(Schedule.toStep(this.schedule), beganMs))
     const from = known === undefined ? 0 : known.mark.step + 1
     for (const [place, mark] of marks.entries()) {

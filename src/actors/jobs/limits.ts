@@ -62,3 +62,6 @@ export const turningSteps = 32
 
 /** How many running Schedules a worker keeps in memory. Any other is rebuilt from its history. */
 export const keptSchedules = 32_768
+
+/** It keeps the errors of only so many. An error may hold a whole response, and nothing tells its size. */
+export const keptErrors = 32
