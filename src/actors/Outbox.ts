@@ -12,6 +12,7 @@ import * as Table from "../model/Table.ts"
 import { open, typed } from "../model/table/opening.ts"
 import { nameOfActor, shortened } from "../replicated/machine/Runnable.ts"
 import { lossOf, placeOf, Progress, turnOf } from "./jobs/Progress.ts"
+import { keptError } from "./keptError.ts"
 import * as limits from "./limits.ts"
 
 /**
@@ -244,7 +245,7 @@ export const remove = (outbox: Outbox, entry: Entry, nowMs: number): Outbox => {
 /** Notes that the handler of an entry has failed or died. */
 export const withFault = (entry: Entry, error: string): Entry & Required<Pick<Entry, "fault">> => ({
   ...entry,
-  fault: { attempts: (entry.fault?.attempts ?? 0) + 1, error: error.slice(0, limits.maxErrorLength).toWellFormed() },
+  fault: { attempts: (entry.fault?.attempts ?? 0) + 1, error: keptError(error) },
 })
 
 /** An entry that has failed, as it is kept for an operator. */

@@ -24,9 +24,10 @@ import type { ReplicatedClient } from "../../replicated/client/ReplicatedClient.
 import { shortenDefect } from "../../replicated/machine/longDefects.ts"
 import { toMs } from "../../services/stores/rows.ts"
 import { HostCommand } from "../../services/workers.ts"
+import { keptError } from "../keptError.ts"
 import { problemOfNesting } from "../nesting.ts"
 import { faultIn } from "../unreadable.ts"
-import { failure, failureOfSize, shortened } from "./failures.ts"
+import { failure, failureOfSize } from "./failures.ts"
 import { Intake } from "./Intake.ts"
 import type { Lease } from "./Lease.ts"
 import { envelopeBytes, leaseMs, maxReportBytes, maxWorkerStallMs } from "./limits.ts"
@@ -100,7 +101,7 @@ const textOf = ({ cause, message, name }: Error): string =>
   name === "UnknownError" && cause !== undefined ? `${message}: ${withCauses(cause)}` : message || name
 
 const reasonOf = (cause: Cause.Cause<unknown>): string =>
-  shortened(orUnprintable(() => Cause.prettyErrors(cause).map(textOf).join("; ")))
+  keptError(orUnprintable(() => Cause.prettyErrors(cause).map(textOf).join("; ")))
 
 /** The job keeps only the message of a defect, so its stack goes into the log. */
 const logDefect = (cause: Cause.Cause<unknown>): Effect.Effect<void> =>
@@ -203,7 +204,7 @@ export class Runner {
   private decline(payload: string): Effect.Effect<Conclusion> {
     const fault = faultIn(this.work.payloads(), payload)
     const warning = `this worker cannot read a job; run a version that can, here and on the nodes: ${fault}`
-    const warn = this.isOutdated ? Effect.void : Effect.logWarning(shortened(warning))
+    const warn = this.isOutdated ? Effect.void : Effect.logWarning(keptError(warning))
     this.isOutdated = true
     return Effect.as(warn, { _tag: "Declined", fault: `in a worker, ${fault}` })
   }
@@ -258,7 +259,7 @@ export class Runner {
     const json = Result.getOrElse(
       Result.try(() => this.work.results().encode(result)),
       (error) =>
-        `the job's result does not match its Schema: ${shortened(messageOf(error))}; it was ${
+        `the job's result does not match its Schema: ${keptError(messageOf(error))}; it was ${
           Formatter.format(Result.merge(result))
         }`,
     )

@@ -7,17 +7,14 @@ import { Result, Schema } from "effect"
 import { once } from "../../internal/memoize.ts"
 import * as SchemaCodec from "../../runtime/SchemaCodec.ts"
 import { JobFailed } from "../JobFailed.ts"
-import { maxErrorLength } from "../limits.ts"
+import { keptError } from "../keptError.ts"
 import type { Ending } from "./Progress.ts"
 
 const codec = once(() => SchemaCodec.make(Schema.Result(Schema.Void, JobFailed)))
 
-/** As much of an error as is kept. */
-export const shortened = (error: string): string => error.slice(0, maxErrorLength).toWellFormed()
-
 /** Ends a job with `JobFailed`. */
 export const failure = (error: string, reason?: JobFailed["reason"]): Ending => {
-  const failed = new JobFailed({ message: shortened(error), ...reason !== undefined && { reason } })
+  const failed = new JobFailed({ message: keptError(error), ...reason !== undefined && { reason } })
   return { result: JSON.stringify(codec().encode(Result.fail(failed))), error: failed.message }
 }
 

@@ -18,12 +18,12 @@ import type { Call, Program, Uses } from "../../replicated/ReplicatedService.ts"
 import { queueOf } from "../../services/stores/queue/ofActors.ts"
 import { Queues } from "../../services/stores/queue/service.ts"
 import { backOff, reasonOf } from "../faults.ts"
+import { keptError } from "../keptError.ts"
 import { type Now, nowOf } from "../Now.ts"
 import * as Outbox from "../Outbox.ts"
 import { isReplayed } from "../replayed.ts"
 import { type State, type System, type Type, withSystem } from "../Type.ts"
 import { faultOfJob } from "../unreadable.ts"
-import { shortened } from "./failures.ts"
 import * as Lifecycle from "./lifecycle.ts"
 import type { Source } from "./procedures.ts"
 import { type Ending, leaseOf } from "./Progress.ts"
@@ -93,7 +93,7 @@ export function* takeOver(type: Type, outbox: Outbox, entry: Outbox.Job, call: C
   const job = Lifecycle.changed(known, {
     attempts: Math.max(attempts, element.attempts),
     history: history?.steps ? history : { steps: 0, marks: [], uncounted: element.attempts },
-    ...element.lastError !== null && { error: shortened(element.lastError) },
+    ...element.lastError !== null && { error: keptError(element.lastError) },
   })
   if (element.state === "running") {
     const lease = { ticket, partition: call.partition?.number ?? 0, node: null, renewals: 0, isAlone: false }

@@ -14,12 +14,13 @@ import { queueOf } from "../../services/stores/queue/ofActors.ts"
 import { countFailure, countLostLease } from "../../services/stores/queue/service.ts"
 import { resultProcedureOf } from "../admin.ts"
 import { backOff, warn } from "../faults.ts"
+import { keptError } from "../keptError.ts"
 import type { Now } from "../Now.ts"
 import * as Outbox from "../Outbox.ts"
 import { chargeResult } from "../Room.ts"
 import type { Type } from "../Type.ts"
 import { faultIn, faultOfJob } from "../unreadable.ts"
-import { failure, failureOfSize, shortened } from "./failures.ts"
+import { failure, failureOfSize } from "./failures.ts"
 import * as limits from "./limits.ts"
 import type { Outcome } from "./procedures.ts"
 import { ageAbove, type Ending, type Lease, leaseOf, type Progress, type Stage } from "./Progress.ts"
@@ -188,7 +189,7 @@ export function* settle(type: Type, outbox: Outbox, job: Begun, outcome: Outcome
       return yield* end(type, outbox, job, outcome.ending, now)
     case "Failed": {
       yield* countFailure(queueOf(job.procedure))
-      const progress = { ...cleared, error: shortened(outcome.error), history: outcome.history }
+      const progress = { ...cleared, error: keptError(outcome.error), history: outcome.history }
       return yield* pause(type, outbox, { ...readable(job), progress }, now.dateMs + outcome.pauseMs, now)
     }
     case "Interrupted":

@@ -10,6 +10,7 @@
  * @module
  */
 import type { Schema } from "effect"
+import { unshared } from "../../internal/unshared.ts"
 import { isObject, type Properties } from "../../model/storable/freeze.ts"
 import { setField } from "./stored/Stored.ts"
 
@@ -117,7 +118,8 @@ class Writer {
   write(value: unknown): void {
     const { strings, tokens } = this
     if (typeof value === "string" && value.length >= minRepeatedLength) {
-      const number = strings.note(value)
+      // The leader keeps the very strings that its handlers have made, and each new one passes here.
+      const number = strings.note(unshared(value))
       if (number !== undefined) tokens.push(codeOf(repeated, number))
       else if (value.length < minLongLength) tokens.push(value)
       else {
