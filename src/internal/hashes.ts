@@ -4,7 +4,8 @@
  * @module
  */
 import type { Hash } from "node:crypto"
-import { builtin } from "./builtin.ts"
+import CRC32 from "crc-32"
+import { builtin, hasBuiltins } from "./builtin.ts"
 
 const { createHash } = builtin("node:crypto")
 const zlib = builtin("node:zlib")
@@ -25,3 +26,7 @@ export class Sha256 {
 
 /** The CRC-32 of a text in UTF-8. `before` is that of all text before it. */
 export const crc32 = (text: string, before: number): number => zlib.crc32(text, before)
+
+/** The same for bytes, as a signed number. It also works in a web page, more slowly. */
+export const crc32OfBytes = (bytes: Uint8Array, before: number): number =>
+  hasBuiltins ? zlib.crc32(bytes, before >>> 0) | 0 : CRC32.buf(bytes, before)

@@ -6,7 +6,7 @@
  *
  * @module
  */
-import CRC32 from "crc-32"
+import { crc32OfBytes } from "../../internal/hashes.ts"
 
 /** The CRC-32 of a text in UTF-8, and the number of its bytes. */
 export interface Checksum {
@@ -22,7 +22,7 @@ const encoder = new TextEncoder()
 /** The checksum of a text. */
 export const of = (text: string): Checksum => {
   const encoded = encoder.encode(text)
-  return { crc: CRC32.buf(encoded), bytes: encoded.length }
+  return { crc: crc32OfBytes(encoded, none.crc), bytes: encoded.length }
 }
 
 const generator = 0xedb88320

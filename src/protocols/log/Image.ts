@@ -3,8 +3,8 @@
  *
  * @module
  */
-import CRC32 from "crc-32"
 import { Schema } from "effect"
+import { crc32OfBytes } from "../../internal/hashes.ts"
 import { Ballot } from "../../model/Ballot.ts"
 import * as Log from "../../model/Log.ts"
 import { Attachment, Offer } from "../../model/RowStore.ts"
@@ -37,9 +37,7 @@ export const none: Image = { end: Slot.make(0), length: 0, checksum: 0 }
 const encoder = new TextEncoder()
 
 /** The checksum with one more part; `checksum` is that of all parts before it. */
-export const extend = (checksum: number, part: string): number =>
-  // `CRC32.str` gives the same sum and takes twice as long.
-  CRC32.buf(encoder.encode(part), checksum)
+export const extend = (checksum: number, part: string): number => crc32OfBytes(encoder.encode(part), checksum)
 
 /** The image of a snapshot with these parts. */
 export const of = (end: Slot, parts: ReadonlyArray<string>): Image => ({
