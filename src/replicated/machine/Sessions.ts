@@ -271,6 +271,10 @@ export class Sessions {
     if (session === undefined || session.guest !== undefined || session.length < answersLength - this.length) {
       return undefined
     }
+    return this.farLargerThan(session)
+  }
+
+  private farLargerThan(session: Session): string | undefined {
     const lengthOf = (other: string | undefined) =>
       (other === undefined ? undefined : this.open.get(other))?.length ?? 0
     const keepsFarMore = () => lengthOf(this.largest) > farMore * session.length
