@@ -3,15 +3,15 @@ import process from "node:process"
 import { expect, it } from "vitest"
 import { execute } from "../cli/program.ts"
 
-it.for(
-  [
-    ["previews", "rows that hold only their start"],
-    ["messages", "messages whose handlers have died with them"],
-    ["jobs", "jobs that wait for a retry after such errors"],
-  ] as const,
-)("%s: long texts do not stay in the heap for %s", async ([name]) => {
+it.for([
+  { name: "previews", protocol: "multi-paxos", holders: "rows with their start" },
+  { name: "previews", protocol: "mencius", holders: "rows with their start" },
+  { name: "messages", protocol: "multi-paxos", holders: "messages that have died with them" },
+  { name: "messages", protocol: "mencius", holders: "messages that have died with them" },
+  { name: "jobs", protocol: "multi-paxos", holders: "jobs that have failed with them" },
+])("under $protocol, long texts do not stay in the heap for $holders", async ({ name, protocol }) => {
   const flags = ["run", "-A", "--node-modules-dir=manual", "--v8-flags=--expose-gc"]
-  const { code, err, out } = await execute(process.execPath, [...flags, "test/actors/memoryMain.ts", name])
+  const { code, err, out } = await execute(process.execPath, [...flags, "test/actors/memoryMain.ts", name, protocol])
   expect(code, err).toBe(0)
   expect(JSON.parse(out)).toBeLessThan(0.4)
 })

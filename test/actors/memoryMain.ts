@@ -4,26 +4,32 @@ import process from "node:process"
 import { Array as Arr, Effect, Logger, Schedule, Schema } from "effect"
 import { Job } from "@synod/synod"
 import { TestCluster } from "@synod/synod/testing"
+import { mencius } from "@synod/synod/variants"
 import { Inbox, inbox, room, run } from "./fixture.ts"
 
 declare const gc: () => void
 
+const [name, protocol] = process.argv.slice(2)
+
 const count = 400
 const length = 200_000
 
-let made = 0
-const longText = () => Buffer.alloc(length, `text ${made++} `).toString()
+const made = new Set<string>()
+const longText = (id: string) => {
+  made.add(id)
+  return Buffer.alloc(length, `text ${id} `).toString()
+}
 
 const Fetch = Job.make("Fetch", {
-  payload: Schema.Null,
+  payload: Schema.String,
   retry: Schedule.passthrough(Schedule.spaced("1 hour")),
-  run: () => Effect.fail(new Error("the server is down", { cause: { body: longText() } })),
+  run: (id) => Effect.fail(new Error("the server is down", { cause: { body: longText(id) } })),
 })
 
 const cases: Record<string, (id: string) => ReturnType<typeof run>> = {
-  previews: (id) => run((room) => room.lines.set({ id, by: longText().slice(0, 200) })),
-  messages: (id) => run(() => Inbox.send(id).Put({ text: "" })),
-  jobs: () => run(() => Fetch.enqueue(null)),
+  previews: (id) => run((room) => room.lines.set({ id, by: longText(id).slice(0, 200) })),
+  messages: (id) => run(() => Inbox.send(id).Put({ text: id })),
+  jobs: (id) => run(() => Fetch.enqueue(id)),
 }
 
 const heapBytes = () => {
@@ -31,16 +37,16 @@ const heapBytes = () => {
   return process.memoryUsage().heapUsed
 }
 
-const services = [room([Fetch]), inbox(() => Effect.die(new Error(longText())))]
+const services = [room([Fetch]), inbox((id) => Effect.die(new Error(longText(id))))]
 
 await Effect.gen(function* () {
   const before = heapBytes()
-  yield* Effect.forEach(Arr.makeBy(count, String), cases[process.argv[2]!]!, { concurrency: 16 })
-  while (made < count) yield* Effect.sleep(100)
+  yield* Effect.forEach(Arr.makeBy(count, String), cases[name!]!, { concurrency: 16 })
+  while (made.size < count) yield* Effect.sleep(100)
   yield* Effect.sleep(500)
   console.log((heapBytes() - before) / (count * length))
 }).pipe(
-  Effect.provide(TestCluster.layer({ services })),
+  Effect.provide(TestCluster.layer({ services, protocols: [mencius], protocol: protocol! })),
   Effect.provide(Logger.layer([])),
   Effect.runPromise,
 )

@@ -10,6 +10,7 @@
 import { Cause, Equal, Exit, Formatter, Hash, Option, Schema, SchemaAST } from "effect"
 import { compiled } from "../../internal/compiled.ts"
 import { once } from "../../internal/memoize.ts"
+import { unshared } from "../../internal/unshared.ts"
 import { type Definition, definitionOf } from "../table/Definition.ts"
 import { compare } from "../table/Key.ts"
 import { TableValue } from "../table/value.ts"
@@ -167,6 +168,10 @@ const validateString: Validate = (now) => {
   throw refusal(now, "Expected string")
 }
 
+/** A write set does this for all its strings, but a log of commands has none. */
+const unsharing = (validate: Validate): Validate => (now, before) =>
+  validate(typeof now === "string" ? unshared(now) : now, before)
+
 /** Whether a value stands for none. Each of these gets the same verdict every time. */
 export const isBlank = (value: unknown): boolean => value === undefined || value === null || value === Option.none()
 
@@ -322,8 +327,10 @@ class Compiler {
     if (definition !== undefined) return this.table(ast, definition)
     if (ast.encoding !== undefined) return this.transformed(ast)
     switch (ast._tag) {
-      case "String":
-        return ast.checks === undefined ? validateString : primitive(ast)
+      case "String": {
+        const validate = ast.checks === undefined ? validateString : primitive(ast)
+        return this.options.isForCommands === true ? unsharing(validate) : validate
+      }
       case "Number":
       case "Boolean":
       case "Null":
