@@ -27,6 +27,6 @@ export class Sha256 {
 /** The CRC-32 of a text in UTF-8. `before` is that of all text before it. */
 export const crc32 = (text: string, before: number): number => zlib.crc32(text, before)
 
-/** The same for bytes, as a signed number. It also works in a web page, more slowly. */
+/** The CRC-32 of bytes, as a signed number. It also works in a web page, more slowly. */
 export const crc32OfBytes = (bytes: Uint8Array, before: number): number =>
   hasBuiltins ? zlib.crc32(bytes, before >>> 0) | 0 : CRC32.buf(bytes, before)

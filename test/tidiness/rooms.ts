@@ -45,7 +45,7 @@ const room = (
 export const rooms: ReadonlyArray<Room> = [
   room("pure helpers", [], {
     files:
-      /^src\/internal\/(bindMetric|codeOf|compiled|counted|escape|InFlight|IntervalTree|invariant|knobs|lazy|memoize|messageOf|options|private\/effect|Recent|redacted|Rows|TaggedError|utf8)\.ts$/,
+      /^src\/internal\/(bindMetric|codeOf|compiled|counted|escape|InFlight|IntervalTree|invariant|knobs|lazy|memoize|messageOf|options|private\/effect|Recent|redacted|Rows|TaggedError|unshared|utf8)\.ts$/,
     pure: true,
   }),
   room("modules of Node", [], {
@@ -78,7 +78,7 @@ export const rooms: ReadonlyArray<Room> = [
     files: /^src\/protocols\/(log\/client\/)?[^/]+\.ts$/,
     pure: true,
   }),
-  room("protocols", ["detector role", "role", "model"], { pure: true }),
+  room("protocols", ["detector role", "role", "model", "encodings"], { pure: true }),
   // Of these rooms, only the public entries: see variants.ts.
   room("variants", ["protocol layers", "role", "model"], { pure: true }),
   room("replicated/wire", ["runtime", "role", "model", "modules of Node"]),
