@@ -93,6 +93,24 @@ it("after many overruns, a new actor still gets twice the time that others have 
   expect([row, { ...row, isRetry: true }].map((one) => overruns.allowedMs(one))).toEqual([800, 250])
 })
 
+it.for([0, 200, 400, 1200, 2400, 3000, 4900])(
+  "endless actors cost under four time limits besides their brief tries, after a healthy run of %i ms",
+  (healthyMs) => {
+    for (const actors of [3, 100]) {
+      const { costs, overruns } = setUp()
+      costs.note(run("healthy"), healthyMs, true)
+      let lostMs = 0
+      for (let call = 0; call < 100; call++) {
+        const endless = run(`${call % actors}`)
+        const ms = overruns.allowedMs(endless)
+        overruns.noteStop(endless, overruns.defectAfter(ms, endless))
+        if (ms > 250) lostMs += ms
+      }
+      expect(lostMs).toBeLessThan(4 * 5000)
+    }
+  },
+)
+
 it("a burst of endless rows shortens no later row, until one of those overruns too", () => {
   const { clock, overruns } = setUp()
   const dueAt = (cohort: number) => ({ ...run("new"), isDue: true, cohort })

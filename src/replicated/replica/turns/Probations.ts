@@ -36,6 +36,9 @@ const cutsMs = 120_000
 /** After so many halvings, any time limit is brief. */
 const maxCuts = 32
 
+/** A bystander never gets its whole limit, because its stop would then not count as a cut. */
+const maxShare = 0.9
+
 interface Cuts {
   readonly culprits: Set<string>
   readonly untilMs: number
@@ -121,11 +124,14 @@ export class Probations {
     return !isKnown
   }
 
-  /** It is at least twice what the slow runs of its procedure have needed lately. */
+  /** It is at least twice what the slow runs of its procedure have needed lately, until that has cost others a whole limit. */
   private ofBystanderMs(runnable: Runnable): number {
+    const { limitMs } = runnable
     const cuts = this.cutsOf(runnable)
-    const shareMs = cuts?.has(culpritOf(runnable)) === true ? 0 : runnable.limitMs / 2 ** (1 + (cuts?.size ?? 0))
-    return Math.max(shareMs, 2 * this.costs.neededMs(runnable))
+    const tries = 1 + (cuts?.size ?? 0)
+    if (tries > maxCuts || cuts?.has(culpritOf(runnable)) === true) return 0
+    const usualMs = Math.min(2 * this.costs.neededMs(runnable), maxShare * limitMs)
+    return Math.max(limitMs / 2 ** tries, tries * usualMs <= limitMs ? usualMs : 0)
   }
 
   private cutsOf(run: Grouped): Set<string> | undefined {
