@@ -120,7 +120,7 @@ export class Link {
       silent: () => {
         if (isCurrent && this.isOpen) { for (const user of this.users) user.silent?.(this) }
       },
-      outwaitsSilence: () => isCurrent && (this.outwaitsSilence() || this.lingers()),
+      outwaitsSilence: (inRow) => isCurrent && (this.outwaitsSilence(inRow) || this.lingers()),
       lost: (problem) => {
         if (!isCurrent) return
         isCurrent = false
@@ -192,8 +192,8 @@ export class Link {
   }
 
   /** Each request must hear of the silence. */
-  private outwaitsSilence(): boolean {
-    return Array.from(this.asked.values(), ({ pending }) => pending.outwaitsSilence?.()).includes(true)
+  private outwaitsSilence(inRow: number | undefined): boolean {
+    return Array.from(this.asked.values(), ({ pending }) => pending.outwaitsSilence?.(inRow)).includes(true)
   }
 
   /** A silent link stays open a little longer, once, if a read that has left it still has no answer. */

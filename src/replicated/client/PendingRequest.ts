@@ -50,7 +50,7 @@ export abstract class PendingRequest {
   /** Notes that an attempt has ended for any reason, and that the route is about to send it again. */
   lapse?(): void
   /** Notes that the node of an attempt is silent. Returns whether this request may be the cause, and must be waited for. */
-  outwaitsSilence?(): boolean
+  outwaitsSilence?(inRow: number | undefined): boolean
   /** Takes the answer to an attempt that the route has left. Only a read can use that. */
   answerLate?(answer: Answer): void
   /** Sends it in another session, if that is safe and would help. Returns whether it has. */

@@ -8,18 +8,15 @@ import type { Timers } from "../../internal/time/Timers.ts"
 import { nestsAtMost } from "../../model/Json.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { Closed } from "../../network/websocket/Closed.ts"
-import * as Heartbeat from "../../network/websocket/Heartbeat.ts"
 import { decodeRequests, decodeResponses, decodeWelcome, Outbox } from "../wire/frames.ts"
 import { maxDepth, maxFrameDepth } from "../wire/limits.ts"
 import { Invalid, type Request } from "../wire/messages.ts"
 import { isLive } from "../wire/watches.ts"
+import { watchSilence } from "./silence.ts"
 import type { Listener, Transport } from "./Transport.ts"
 
 /** How long a node may take to accept a connection, and then to send its welcome. */
 export const welcomeMs = 3000
-
-/** How often to ping a node. After three pings without a sign of life the client gives up the connection. */
-const heartbeatMs = 1000
 
 /** An open WebSocket. */
 export interface Socket {
@@ -42,18 +39,14 @@ export interface SocketProtocol {
 /** Waits for the node's welcome, then passes on its responses. Closes the socket if the node is silent or makes no sense. */
 export const start = (
   timers: Timers,
-  { opened, outwaitsSilence, responded, silent }: Listener,
+  listener: Listener,
   socket: Socket,
 ): SocketProtocol => {
+  const { opened, responded } = listener
   const outbox = new Outbox(socket.send)
-  const heartbeat: Heartbeat.Heartbeat = Heartbeat.start(timers, heartbeatMs, {
-    beat: (silentBeats) => {
-      socket.ping()
-      if (silentBeats === 0) return
-      if (outwaitsSilence?.() === true) heartbeat.heard()
-      else silent()
-    },
-    silence: () => socket.close(new Closed({ end: "Silent", problem: "it has fallen silent" })),
+  const heartbeat = watchSilence(timers, listener, {
+    ping: () => socket.ping(),
+    giveUp: () => socket.close(new Closed({ end: "Silent", problem: "it has fallen silent" })),
   })
   const cancelTimeout = timers.after(
     welcomeMs,

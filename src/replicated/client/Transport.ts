@@ -21,9 +21,9 @@ export interface Listener {
   readonly silent: () => void
   /**
    * A transport may ask this before it reports silence. If it is true, a request probably keeps the node busy. The transport
-   * then reports nothing, and begins its timeout anew.
+   * then reports nothing, and begins its timeout anew. `inRow` is how often it has asked since it last heard the node.
    */
-  readonly outwaitsSilence?: () => boolean
+  readonly outwaitsSilence?: (inRow?: number) => boolean
   /**
    * The connection has ended, or never opened, perhaps because the node refuses the client's token. No further event
    * follows. Not called when the client itself closes the connection.

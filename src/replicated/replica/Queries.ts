@@ -88,6 +88,9 @@ const togetherMs = 100
 /** A client does not say when it gives up a read. By default it has after this long; otherwise it asks again. */
 const maxWaitMs = 10_000
 
+/** A live query has no timeout, so it is usually still wanted. If it is dropped, it loses its place to the reruns of others. */
+const maxLiveWaitMs = 120_000
+
 /** It is a pause, because a client that moved to another node would have all its live queries run again. */
 const overdue: Obstacle = { why: "the read waits behind other long reads", isLasting: false, isPause: true }
 
@@ -190,7 +193,8 @@ export class Queries {
   /** Whether a long read is no longer worth its time. */
   private isAbandoned({ query, runnable, sinceMs }: Queued): boolean {
     const { longReads, turns } = this.with
-    return longReads.isLong(runnable) && (query.isClosed?.() === true || turns.nowMs() - sinceMs > maxWaitMs)
+    const isOverdue = turns.nowMs() - sinceMs > (query.request.isLive === true ? maxLiveWaitMs : maxWaitMs)
+    return longReads.isLong(runnable) && (query.isClosed?.() === true || isOverdue)
   }
 
   private readonly wake = (): void => {

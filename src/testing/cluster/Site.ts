@@ -24,10 +24,10 @@ import { Membership } from "../../model/Membership.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import { withoutTwin } from "../../model/twin.ts"
 import { Network } from "../../network/mod.ts"
-import * as Heartbeat from "../../network/websocket/Heartbeat.ts"
 import type { Admission } from "../../network/websocket/settings.ts"
 import { toleratesByzantine } from "../../protocols/Claims.ts"
 import { ReplicatedLog } from "../../protocols/ReplicatedLog.ts"
+import { watchSilence } from "../../replicated/client/silence.ts"
 import type { Transport } from "../../replicated/client/Transport.ts"
 import { Replica, ReplicatedClient } from "../../replicated/mod.ts"
 import { AskStatus, type Request, type Status } from "../../replicated/wire/messages.ts"
@@ -328,9 +328,6 @@ const startProcess: (
 /** A request, or a heartbeat that the node returns. */
 type Sent = Request | "ping"
 
-/** The time between two heartbeats, as on WebSockets. */
-const heartbeatMs = 1000
-
 /** What a connection needs from the simulated world. */
 interface World {
   readonly timers: Timers
@@ -353,7 +350,8 @@ export const transport = (
   { fork, timers }: World,
 ): Transport => ({
   address: node,
-  connect: ({ lost, opened, outwaitsSilence, responded, silent }) => {
+  connect: (listener) => {
+    const { lost, opened, responded } = listener
     // Created on the node once it listens, so that the node's own fiber reads it.
     let sent: Queue.Queue<Sent> | undefined
     const send = (what: Sent): void => {
@@ -369,14 +367,9 @@ export const transport = (
       end()
       lost(problem)
     }
-    const heartbeat: Heartbeat.Heartbeat = Heartbeat.start(timers, heartbeatMs, {
-      beat: (silentBeats) => {
-        send("ping")
-        if (silentBeats === 0) return
-        if (outwaitsSilence?.() === true) heartbeat.heard()
-        else silent()
-      },
-      silence: () => {
+    const heartbeat = watchSilence(timers, listener, {
+      ping: () => send("ping"),
+      giveUp: () => {
         lose("it has fallen silent")
         fiber.interruptUnsafe()
       },

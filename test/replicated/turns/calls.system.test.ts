@@ -1,5 +1,5 @@
 import { expect, it } from "@effect/vitest"
-import { Clock, Context, Duration, Effect, Exit, Fiber, References, Schema, Stream } from "effect"
+import { Clock, Context, Duration, Effect, Exit, Fiber, References, Schema, type Scope, Stream } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { vi } from "vitest"
 import { Actor, ReadOnly, ReplicatedClient, Table, TimeLimit, Transaction } from "@synod/synod"
@@ -57,8 +57,11 @@ const onCluster = <A, E, R>(test: Effect.Effect<A, E, R>) =>
     Effect.provideService(References.MinimumLogLevel, "None"),
   )
 
+/** Makes a further client. */
+class Connect extends Context.Service<Connect, ReturnType<typeof make>>()("test/Connect") {}
+
 /** Each part of a long write set takes a round trip of 20 ms. */
-const overSlowLinks = <A, E>(test: Effect.Effect<A, E, ReplicatedClient>) =>
+const overSlowLinks = <A, E>(test: Effect.Effect<A, E, ReplicatedClient | Connect | Scope.Scope>) =>
   Effect.gen(function* () {
     const nodes = ["a", "b", "c"].map((name) => NodeId.make(name))
     const site = yield* Site.make({
@@ -75,11 +78,8 @@ const overSlowLinks = <A, E>(test: Effect.Effect<A, E, ReplicatedClient>) =>
     })
     yield* Effect.forEach(nodes, site.started)
     yield* site.until(() => nodes, Site.isFounded)
-    return yield* Effect.provideServiceEffect(
-      test,
-      ReplicatedClient,
-      make(nodes.map(Site.clientPortOf).map(site.reach)),
-    )
+    const connect = make(nodes.map(Site.clientPortOf).map(site.reach))
+    return yield* Effect.provideServiceEffect(Effect.provideService(test, Connect, connect), ReplicatedClient, connect)
   }).pipe(
     Effect.scoped,
     Effect.provideService(References.MinimumLogLevel, "None"),
@@ -499,3 +499,20 @@ it.effect("a test cluster refuses a read and a live query that a real node could
     expect(yield* Effect.flip(Stream.runDrain(Stream.take(Mill.live("a").Show(huge), 1)))).toMatchObject(refusal)
     expect(yield* (yield* Mill.client)("a").Show({ length: 2 ** 24 })).toHaveLength(2 ** 24)
   }).pipe(onCluster))
+
+it.effect.each([["one actor", 1], ["eight actors", 8]] as const)(
+  "eight clients with long live queries of %s all keep getting answers",
+  ([, actors]) =>
+    Effect.gen(function* () {
+      const at = yield* Mill.client
+      const answers = Array(8).fill(0)
+      for (const n of answers.keys()) {
+        const query = Mill.live(`${n % actors}`).Weigh({ ms: 1500 + n })
+        const follow = Stream.runForEach(query, () => Effect.sync(() => answers[n]++))
+        yield* Effect.forkChild(Effect.provideServiceEffect(follow, ReplicatedClient, yield* Connect))
+      }
+      yield* Effect.forkChild(Effect.forever(Effect.delay(at("writer").Spread({ ms: 0 }), 500)))
+      yield* Effect.sleep("180 seconds")
+      expect(Math.min(...answers)).toBeGreaterThanOrEqual(5)
+    }).pipe(overSlowLinks),
+)

@@ -65,6 +65,9 @@ const slowMs = 400
 /** The most reports of silence that one attempt sits out. They come about two seconds apart. */
 const maxPatience = 16
 
+/** The reruns of such a query silence its node too. If it moved on, it would waste that run, and queue again at the next node. */
+const silencesPerRerun = 2
+
 /** One request for a query, and what its node has said since. */
 class Attempt extends PendingRequest {
   /** The answer, until a round names the query. */
@@ -94,11 +97,10 @@ class Attempt extends PendingRequest {
   }
 
   /** Each attempt waits twice as long as the last. Otherwise a costly query would stall one node after another for ever. */
-  override outwaitsSilence(): boolean {
-    if (this.isAnswered) return false
-    if (this.silences++ === 0) this.query.silencedAttempts++
+  override outwaitsSilence(inRow: number = this.silences + 1): boolean {
+    if (this.silences++ === 0 && !this.isAnswered) this.query.silencedAttempts++
     const doublings = this.query.silencedAttempts - chanceSilences
-    return doublings > 0 && this.silences <= Math.min(2 ** doublings, maxPatience)
+    return doublings > 0 && inRow <= (this.isAnswered ? silencesPerRerun : Math.min(2 ** doublings, maxPatience))
   }
 
   override cancellation(id: number): Request | undefined {

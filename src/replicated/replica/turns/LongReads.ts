@@ -67,6 +67,8 @@ export class LongReads {
   /** The id of the latest request in the log, and how many this node has made. */
   private lastRequest: string | undefined
   private requests = 0
+  /** How much later than others this node asks, because it has had one of the latest reads. */
+  private handicapMs = 0
   private readonly with: Dependencies
 
   constructor(dependencies: Dependencies) {
@@ -163,10 +165,13 @@ export class LongReads {
     const text = JSON.stringify([origin, run])
     if (text === this.lastEnd) return
     this.lastEnd = text
-    if (origin !== this.with.origin) turns.hear(run)
-    // Other nodes may have waited, and must be able to ask first.
-    else if (this.claim === "ending") this.become("pausing", pauseAfter(run.ms) + pauseMs)
-    if (origin === this.holder) this.become("pausing", pauseAfter(run.ms))
+    const isOwn = origin === this.with.origin
+    if (!isOwn) turns.hear(run)
+    // Nodes that have waited longer must be able to ask first.
+    this.handicapMs = isOwn ? pauseMs : Math.max(0, this.handicapMs - pauseMs / 2)
+    if (isOwn ? this.claim === "ending" : origin === this.holder) {
+      this.become("pausing", pauseAfter(run.ms) + this.handicapMs)
+    }
   }
 
   private unannouncedLimitOf(runnable: Runnable): number {
