@@ -26,6 +26,7 @@ const Mill = Actor.make("Mill", {
     Rpc.make("StoreAll", { payload }),
     Rpc.make("Burst", { payload: { length: Schema.Int } }),
     Rpc.make("Hurry", { payload }).annotate(TimeLimit, "100 millis"),
+    Rpc.make("Sift", { payload }).annotate(TimeLimit, "Infinity"),
     Rpc.make("Weigh", { payload, success: Schema.Int }).annotate(ReadOnly, true),
   ),
 })
@@ -47,6 +48,7 @@ const server = Actor.implement(Mill, {
     StoreAll: (each) => Effect.forEach(Array(20).keys(), (n) => Mill.send(`${n}`).Store(each), { discard: true }),
     Burst: ({ length }) => Effect.die(new Error("x".repeat(length))),
     Hurry: ({ ms }) => spend(ms),
+    Sift: ({ ms }) => spend(ms),
     Weigh: ({ ms }, mill) => (weighings++, Effect.andThen(spend(ms), mill.state)),
   },
 })
@@ -516,3 +518,11 @@ it.effect.each([["one actor", 1], ["eight actors", 8]] as const)(
       expect(Math.min(...answers)).toBeGreaterThanOrEqual(5)
     }).pipe(overSlowLinks),
 )
+
+it.effect("if calls without a time limit turn slow within a batch, others wait for one of them", () =>
+  Effect.gen(function* () {
+    const { Sift } = (yield* Mill.client)("sifting")
+    const times = [...Array(33).fill(0.01), ...Array(20).fill(60)]
+    const burst = Effect.forEach(times, (ms) => Sift({ ms }), { concurrency: "unbounded" })
+    expect(Math.max(...yield* waitsBeside(burst, 20))).toBeLessThan(120)
+  }).pipe(onCluster))

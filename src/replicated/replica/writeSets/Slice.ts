@@ -7,6 +7,7 @@
  */
 import { violated } from "../../../internal/invariant.ts"
 import { finishPromises } from "../../../internal/time/microtasks.ts"
+import { isUnderLimit } from "../../../internal/time/timeLimit.ts"
 import { defaultTimeLimitMs } from "../../machine/annotations.ts"
 import type { DueRow } from "../../machine/DueRows.ts"
 import type { Pace, Run } from "../../machine/Evaluator.ts"
@@ -36,6 +37,8 @@ export interface Timed {
   /** How long the batch had run before it. */
   readonly afterMs: number
   ms: number
+  /** How many runs it stands for; see `seriesFor`. */
+  count: number
 }
 
 interface Dependencies {
@@ -84,6 +87,8 @@ export class Slice implements Pace {
   /** The request and the rows that were chosen last. The rows of other services may come between a choice and its run. */
   private request: Request | undefined
   private readonly rows = new Map<ServiceInstance, Runnable>()
+  /** The run that this request may join. */
+  private series: Timed | undefined
   private readonly with: Dependencies
 
   constructor(dependencies: Dependencies, plan: Plan, draft: Draft) {
@@ -141,7 +146,8 @@ export class Slice implements Pace {
   takes(index: number): boolean {
     const { draft: { batch, requests }, with: { agendas, prefetcher } } = this
     const request = this.request = requests[index] ?? violated("a batch has more entries than requests")
-    this.lap("calls")
+    this.series = this.seriesFor(request.runnable)
+    if (this.series === undefined) this.lap("calls")
     if ((index > 0 && this.isFullOfCalls(request.runnable)) || agendas.holdUp(request.entry)) return false
     // Whoever has waited for a slow run must not wait for a second one.
     if (this.hadSlowRun && (index > 0 || this.runs.at(-1)?.canWait === true)) return false
@@ -176,6 +182,10 @@ export class Slice implements Pace {
 
   begin(run: Run): void {
     const { reason, service, where } = run
+    if (this.series !== undefined && reason._tag === "Call" && reason.call === this.request?.entry) {
+      this.series.count++
+      return
+    }
     const kind = reason._tag === "Call" ? "calls" : "due"
     if (this.running !== undefined || kind !== this.current) this.lap(kind)
     const chosen = reason._tag === "Row"
@@ -188,7 +198,7 @@ export class Slice implements Pace {
         ? ofCall(reason.procedure, reason.call)
         : { procedure: where, actor: "", limitMs: defaultTimeLimitMs })
     const canWait = chosen !== undefined && !(reason._tag === "Row" && reason.row === this.resumedRow)
-    this.running = { run, runnable, canWait, afterMs: this.lapMs - this.beganMs, ms: 0 }
+    this.running = { run, runnable, canWait, afterMs: this.lapMs - this.beganMs, ms: 0, count: 1 }
     this.runs.push(this.running)
     if (kind === "calls" && !this.called.has("ordinary")) this.rowsBefore = service.dueWork.rows.size
     const { crashes, overruns } = this.with.turns
@@ -232,6 +242,14 @@ export class Slice implements Pace {
       light = ms < lightMs ? runnable : undefined
       if (repeats < calmRuns && turns.overruns.defectOf(run, nameOfRun) === undefined) turns.ran(runnable, ms)
     }
+  }
+
+  /** Calls that are alike share one record while they are light together. But a stop must know its very run. */
+  private seriesFor(runnable: Runnable): Timed | undefined {
+    const { running } = this
+    if (runnable.limitMs < Infinity || running === undefined || isUnderLimit()) return undefined
+    const isLight = this.with.turns.nowMs() - this.lapMs < lightMs
+    return isLight && areAlike(running.runnable, runnable) ? running : undefined
   }
 
   private choose(service: ServiceInstance): Chosen | undefined {
@@ -304,11 +322,11 @@ export class Slice implements Pace {
     const nowMs = this.with.turns.nowMs()
     const spentMs = nowMs - this.lapMs
     const ms = running === undefined ? spentMs : Math.max(spentMs, running.ms, this.logMsOf(running, spentMs))
-    if (running !== undefined) running.ms = ms
+    if (running !== undefined) running.ms = ms < slowMs ? ms / running.count : ms
     if (running !== undefined && ms >= slowMs) this.hadSlowRun = true
     else this.usedMs[this.current] += ms
     if (running !== undefined) this.count(running)
-    this.running = undefined
+    this.running = this.series = undefined
     this.current = next
     this.lapMs = nowMs
   }
