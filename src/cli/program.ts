@@ -20,7 +20,7 @@ import { inFlatMemory } from "../runtime/AsyncContext.ts"
 import type { Application } from "../serve/Application.ts"
 import { problemWithServices, type Services } from "../serve/services.ts"
 import type { Subject } from "../testing/campaign/mod.ts"
-import { logUnreported, skipTeardown } from "./command/exit.ts"
+import { flushOutput, logUnreported, skipTeardown } from "./command/exit.ts"
 import * as Modules from "./command/modules.ts"
 import * as ServeLine from "./command/ServeLine.ts"
 import { Extensions } from "./Extensions.ts"
@@ -138,6 +138,7 @@ const start = (options: Options): void => {
     Effect.provideServiceEffect(Extensions, extensions),
     Effect.provide(platform),
     Effect.tapCause(logUnreported),
+    Effect.tapCause(() => flushOutput),
     logAs("text"),
     inFlatMemory,
     NodeRuntime.runMain({ disableErrorReporting: true }),

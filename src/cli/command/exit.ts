@@ -12,6 +12,12 @@ export const logUnreported = (cause: Cause.Cause<unknown>): Effect.Effect<void> 
     ? Effect.void
     : Effect.provideService(Effect.logError(cause), Logger.LogToStderr, true)
 
+/** `runMain` ends a failed program at once, and Node then drops what a pipe has not taken yet. Its reader may be stuck. */
+export const flushOutput: Effect.Effect<void> = Effect.callback<void>((resume) => {
+  if (process.stdout.writableLength === 0) resume(Effect.void)
+  else process.stdout.write("", () => resume(Effect.void))
+}).pipe(Effect.timeoutOption("10 seconds"), Effect.asVoid)
+
 /** Makes this program end with the exit code of the command that it ran. */
 export const exitWith = (code: number): void => {
   process.exitCode = code
