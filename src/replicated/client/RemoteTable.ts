@@ -37,6 +37,16 @@ const explained = <E extends CallError>(error: E): E | RowsRefused => {
   return new RowsRefused(isOld ? { reason: "Unsupported", problem: tooOld } : { reason: "Invalid", problem })
 }
 
+/** A cursor of this length fills most of a frame of the default size. */
+const longCursorLength = 2 ** 19
+
+const blamingCursor = <E>(error: E, { after }: Wire.Selection): E | RowsRefused => {
+  if (!(error instanceof RowsRefused) || after === undefined || after.length < longCursorLength) return error
+  const problem = "the last page ended on a very long key or indexed value; list by another index, or use a range " +
+    `that begins after that row (${error.problem})`
+  return new RowsRefused({ reason: error.reason, problem })
+}
+
 const answerOf = <A, E extends CallError>(
   success: Schema.Codec<A, unknown>,
   asked: Effect.Effect<Exit, E>,
@@ -69,7 +79,8 @@ export const tableAt = (client: Client, service: string, table: string, routing?
     answerOf(success, client.call({ service, procedure: name, payload, ...routing }))
   return {
     describe: ask(procedures.describe, { table }),
-    list: (selection: Wire.Selection) => ask(procedures.list, { ...selection, table }),
+    list: (selection: Wire.Selection) =>
+      Effect.mapError(ask(procedures.list, { ...selection, table }), (error) => blamingCursor(error, selection)),
     get: (asked: { readonly key: string }) => ask(procedures.get, { ...asked, table }),
     locate: (rows: Wire.Batch["rows"]) => ask(procedures.locate, { rows, table }),
     check: (batch: Wire.Batch) => ask(procedures.check, { ...batch, table }),
