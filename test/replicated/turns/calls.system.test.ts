@@ -22,6 +22,7 @@ const Mill = Actor.make("Mill", {
     Rpc.make("Pour", { payload: { length: Schema.Int }, success: Schema.String }),
     Rpc.make("Show", { payload: { length: Schema.Int }, success: Schema.String }).annotate(ReadOnly, true),
     Rpc.make("Later", { payload }),
+    Rpc.make("Remind", { payload }),
     Rpc.make("Store", { payload }),
     Rpc.make("StoreAll", { payload }),
     Rpc.make("Burst", { payload: { length: Schema.Int } }),
@@ -44,6 +45,7 @@ const server = Actor.implement(Mill, {
     Pour: ({ length }) => Effect.succeed("x".repeat(length)),
     Show: ({ length }) => Effect.succeed("~".repeat(length)),
     Later: (each, { key }) => Mill.send(key).Grind(each),
+    Remind: (each, mill) => mill.timer("grind", { after: 1000 }).Grind(each),
     Store: ({ ms }, mill) => Effect.andThen(spend(ms), mill.sacks.set({ id: 1, flour: mill.key.padEnd(1_100_000) })),
     StoreAll: (each) => Effect.forEach(Array(20).keys(), (n) => Mill.send(`${n}`).Store(each), { discard: true }),
     Burst: ({ length }) => Effect.die(new Error("x".repeat(length))),
@@ -525,4 +527,16 @@ it.effect("if calls without a time limit turn slow within a batch, others wait f
     const times = [...Array(33).fill(0.01), ...Array(20).fill(60)]
     const burst = Effect.forEach(times, (ms) => Sift({ ms }), { concurrency: "unbounded" })
     expect(Math.max(...yield* waitsBeside(burst, 20))).toBeLessThan(120)
+  }).pipe(onCluster))
+
+it.effect("a slow actor's calls do not queue with the tries of a hundred endless ones", () =>
+  Effect.gen(function* () {
+    const at = yield* Mill.client
+    const call = Effect.delay(Effect.timed(at("healthy").Grind({ ms: 100 })), 400)
+    yield* call
+    yield* Effect.forEach(Array(100).keys(), (n) => at(`${n}`).Remind({ ms: -1 }))
+    const waits = (yield* Effect.replicateEffect(call, 100)).map(([took]) => Duration.toMillis(took))
+    // A new leader gives it a short try first, so it may meet an overrun and the halved one that follows.
+    expect(Math.max(...waits)).toBeLessThan(8000)
+    expect(waits.filter((ms) => ms > 1500).length).toBeLessThan(6)
   }).pipe(onCluster))

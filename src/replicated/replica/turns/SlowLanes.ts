@@ -24,7 +24,11 @@ export class SlowLanes {
   /** These groups share the time for slow runs equally. */
   groupOf(runnable: Runnable): string {
     const { costs, shortTries } = this
-    if (costs.isKnownSlow(runnable)) return runnable.procedure
+    if (costs.isKnownSlow(runnable)) {
+      // A crowd of endless actors must not take the share of those whose runs end.
+      if (costs.wasStoppedAfter(runnable) === 0) return runnable.procedure
+      return `stopped ${runnable.isDue ? "rows" : "calls"} ${runnable.procedure}`
+    }
     const kind = shortTries.isNeeded(runnable) ? "short try" : "turn"
     const standing = costs.hasSlowSender(runnable) ? "of a slow sender" : costs.standingOf(runnable)
     return `${kind} ${standing} ${runnable.procedure}`
