@@ -15,3 +15,9 @@ export const unshared = (text: string): string => {
   if (text.length <= maxLength) Reflect.has(empty, text)
   return text
 }
+
+/** Gives each string in a JSON value memory of its own. Returns false, and stops, at one that is too long for that. */
+export const unshareAll = (json: unknown): boolean =>
+  typeof json === "string"
+    ? unshared(json).length <= maxLength
+    : typeof json !== "object" || json === null || Object.values(json).every(unshareAll)

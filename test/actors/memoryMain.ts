@@ -1,18 +1,18 @@
 /** Has actors keep a little of many long texts. Prints which part of those texts stays in the heap. */
 import { Buffer } from "node:buffer"
 import process from "node:process"
-import { Array as Arr, Effect, Logger, Schedule, Schema } from "effect"
+import { Array as Arr, Effect, Logger, Schedule, Schema, Stream } from "effect"
 import { Job } from "@synod/synod"
 import { TestCluster } from "@synod/synod/testing"
 import { mencius } from "@synod/synod/variants"
-import { Inbox, inbox, room, run } from "./fixture.ts"
+import { hall, Inbox, inbox, Room, room, run, script } from "./fixture.ts"
 
 declare const gc: () => void
 
 const [name, protocol] = process.argv.slice(2)
 
 const count = 400
-const length = 200_000
+const length = 400_000
 
 const made = new Set<string>()
 const longText = (id: string) => {
@@ -26,8 +26,15 @@ const Fetch = Job.make("Fetch", {
   run: (id) => Effect.fail(new Error("the server is down", { cause: { body: longText(id) } })),
 })
 
+const follow = (answerLength: number) => (id: string) => {
+  const query = Room.live(hall).Look(script(() => Effect.succeed([longText(id).slice(0, answerLength)])))
+  return Effect.forkDetach(Stream.runDrain(query))
+}
+
 const cases: Record<string, (id: string) => ReturnType<typeof run>> = {
   previews: (id) => run((room) => room.lines.set({ id, by: longText(id).slice(0, 200) })),
+  answers: follow(200),
+  pages: follow(17_000),
   messages: (id) => run(() => Inbox.send(id).Put({ text: id })),
   jobs: (id) => run(() => Fetch.enqueue(id)),
 }

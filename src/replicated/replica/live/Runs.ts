@@ -6,12 +6,13 @@
  */
 import { knobs } from "../../../internal/knobs.ts"
 import { Recent } from "../../../internal/Recent.ts"
+import { unshareAll } from "../../../internal/unshared.ts"
 import type { Procedure } from "../../machine/Procedure.ts"
 import type * as Provided from "../../machine/Provided.ts"
 import type { Runnable } from "../../machine/Runnable.ts"
 import type { Call } from "../../machine/Service.ts"
 import type { StateMachine } from "../../machine/StateMachine.ts"
-import { jsonOfExit } from "../../wire/frames.ts"
+import { isFarTooLong, jsonOfExit } from "../../wire/frames.ts"
 import type { Exit } from "../../wire/messages.ts"
 import { type Query, type Reading, runnableOf } from "../Queries.ts"
 import { Digest } from "./Digest.ts"
@@ -19,6 +20,13 @@ import { ReadIndex } from "./ReadIndex.ts"
 
 /** Answers that depend on the time are renewed when the log's time has moved this far. */
 const timeStepMs = 1000
+
+/** Only a few longer answers are kept at a time, and a copy would take long. */
+const maxCopiedLength = 2 ** 20
+
+/** An answer may be cut from far longer texts, which must not stay in memory with it. */
+const toKeep = (exit: Exit, json: string): Exit =>
+  json.length > maxCopiedLength || isFarTooLong(exit) || unshareAll(exit) ? exit : JSON.parse(json)
 
 /** One client's live query. */
 export class Reader {
@@ -106,7 +114,7 @@ export class Runs {
     run.leaveIndex = this.index.add(run, reads)
     this.byProcedure.set(procedure, (this.byProcedure.get(procedure) ?? new Set()).add(run))
     if (hasTime || this.unpredictable.has(procedure)) this.timed.add(run)
-    const result = { run, exit, hasToldTime, obstacle, length: text.length }
+    const result = { run, exit: toKeep(exit, text), hasToldTime, obstacle, length: text.length }
     this.kept.set(key, result, result.length)
     return result
   }
