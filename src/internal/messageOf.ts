@@ -4,6 +4,7 @@
  * @module
  */
 import { Cause, Formatter, Result } from "effect"
+import { trimmedCause } from "./trimmed.ts"
 
 export const unprintable = "its error cannot be printed; look for a getter or a toJSON that throws"
 
@@ -28,4 +29,5 @@ export const textOfDefect = (defect: unknown): string =>
   orUnprintable(() => defect instanceof Error ? messageIn(defect) : Formatter.format(defect))
 
 /** A cause with its stacks. */
-export const textOfCause = (cause: Cause.Cause<unknown>): string => orUnprintable(() => Cause.pretty(cause))
+export const textOfCause = (cause: Cause.Cause<unknown>): string =>
+  orUnprintable(() => Cause.pretty(trimmedCause(cause)))

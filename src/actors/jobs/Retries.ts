@@ -13,6 +13,7 @@
 import { Array as Arr, Cause, Clock, Cron, type Duration, Effect, Exit, Option, Pull, Result, Schedule } from "effect"
 import { type Decision, type ScheduleCallback, withScheduleCallbacks } from "../../internal/private/effect.ts"
 import { Recent } from "../../internal/Recent.ts"
+import { isHuge } from "../../internal/trimmed.ts"
 import { keptErrors, keptSchedules, recentSteps, turningSteps } from "./limits.ts"
 import type { History, Mark } from "./Progress.ts"
 
@@ -153,7 +154,7 @@ export class Retries {
   /** Call it once the job has stored the history of this verdict. */
   keep(id: string, { input, output, ...running }: Running & Values): void {
     this.kept.set(id, running)
-    this.values.set(id, { input, output })
+    if (!isHuge(input)) this.values.set(id, { input, output })
   }
 
   forget(id: string): void {

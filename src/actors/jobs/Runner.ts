@@ -20,6 +20,7 @@ import {
 import { logSafely } from "../../internal/logging.ts"
 import { messageOf, orUnprintable, unprintable } from "../../internal/messageOf.ts"
 import { limitStalls } from "../../internal/time/stalls.ts"
+import { isHuge, trimmed, trimmedCause } from "../../internal/trimmed.ts"
 import type { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import { shortenDefect } from "../../replicated/machine/longDefects.ts"
 import { toMs } from "../../services/stores/rows.ts"
@@ -101,12 +102,18 @@ const textOf = ({ cause, message, name }: Error): string =>
   name === "UnknownError" && cause !== undefined ? `${message}: ${withCauses(cause)}` : message || name
 
 const reasonOf = (cause: Cause.Cause<unknown>): string =>
-  keptError(orUnprintable(() => Cause.prettyErrors(cause).map(textOf).join("; ")))
+  keptError(orUnprintable(() => Cause.prettyErrors(trimmedCause(cause)).map(textOf).join("; ")))
+
+/** No report could carry the text of more values, and making it would block the worker. */
+const textOfResult = (result: unknown): string =>
+  Formatter.format(isHuge(result, maxReportBytes) ? trimmed(result) : result)
 
 /** The job keeps only the message of a defect, so its stack goes into the log. */
 const logDefect = (cause: Cause.Cause<unknown>): Effect.Effect<void> =>
   Effect.catchDefect(
-    Effect.suspend(() => logSafely(Effect.logError("a job has died", Cause.die(shortenDefect(Cause.squash(cause)))))),
+    Effect.suspend(() =>
+      logSafely(Effect.logError("a job has died", Cause.die(shortenDefect(trimmed(Cause.squash(cause))))))
+    ),
     () => Effect.logError(`a job has died, and ${unprintable}`),
   )
 
@@ -260,7 +267,7 @@ export class Runner {
       Result.try(() => this.work.results().encode(result)),
       (error) =>
         `the job's result does not match its Schema: ${keptError(messageOf(error))}; it was ${
-          Formatter.format(Result.merge(result))
+          textOfResult(Result.merge(result))
         }`,
     )
     const part = Result.isSuccess(result) ? "result" : "error"

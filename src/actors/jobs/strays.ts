@@ -15,6 +15,7 @@ import { bypassListeners } from "../../internal/strays/listeners.ts"
 import { sharedHooks } from "../../internal/strays/sharedHooks.ts"
 import { traceCallbacks } from "../../internal/strays/tracing.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
+import { trimmed } from "../../internal/trimmed.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import { endedByJobCode, HostCommand } from "../../services/workers.ts"
 
@@ -118,7 +119,8 @@ const escaped =
 /** Runs an attempt, and logs the errors that escape from it, also after its end. */
 export const containing = <A, E, R>(attempt: Effect.Effect<A, E, R>): Effect.Effect<A, E, R | ReplicatedClient> =>
   Effect.contextWith((context: Context.Context<never>) => {
-    const blame: Blame = (error) => void Effect.runForkWith(context)(Effect.logError(escaped, Cause.die(error)))
+    const blame: Blame = (error) =>
+      void Effect.runForkWith(context)(Effect.logError(escaped, Cause.die(trimmed(error))))
     attempts.set(blame, { isInCommand: isInCommand(context) })
     return Effect.acquireUseRelease(count(1), () => blaming(blame, withBlamelessClient(attempt)), () => count(-1))
   })

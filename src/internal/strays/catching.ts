@@ -7,6 +7,7 @@
 import { Cause, Effect, Result, type Scope } from "effect"
 import { builtin, hasBuiltins } from "../builtin.ts"
 import { type Callback, wrapTimers } from "../private/denoCallbacks.ts"
+import { trimmed } from "../trimmed.ts"
 import { type Blame, blameFor, currentBlame, trackBlames } from "./blame.ts"
 import { sharedHooks } from "./sharedHooks.ts"
 
@@ -80,5 +81,5 @@ export const catchStrays: Effect.Effect<void, never, Scope.Scope> = sharedHooks(
 export const logStray = (error: unknown, suspect: string): Effect.Effect<void> =>
   Effect.logError(
     `nobody awaits or catches this error; it may belong to ${suspect}, so the process goes on`,
-    Cause.die(error),
+    Cause.die(trimmed(error)),
   )

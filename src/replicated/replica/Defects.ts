@@ -9,6 +9,7 @@ import { textOfDefect } from "../../internal/messageOf.ts"
 import { currentBlame, withBlame } from "../../internal/strays/blame.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { safely } from "../../internal/time/timeLimit.ts"
+import { trimmed } from "../../internal/trimmed.ts"
 import type { Evaluator } from "../machine/Evaluator.ts"
 import { maxDueRowsPerBatch } from "../machine/limits.ts"
 import { shortenDefect } from "../machine/longDefects.ts"
@@ -52,7 +53,7 @@ export const make: Effect.Effect<Report, never, Scope.Scope> = Effect.gen(functi
     return period
   }
   const report: Report = (where, thrown, outcome = "which changed nothing") => {
-    const defect = shortenDefect(thrown)
+    const defect = shortenDefect(trimmed(thrown))
     counted(where).updateUnsafe(1, context)
     const nowMs = monotonicMs(clock)
     const period = periodOf(where, nowMs)
