@@ -25,6 +25,7 @@ export interface Runnable {
   /** Whether it is a due row, and whether an earlier try of that was stopped. */
   readonly isDue?: boolean
   readonly isRetry?: boolean | undefined
+  readonly isRead?: boolean
   readonly isInTransaction?: boolean
   /** The payload of a call of a service. An overrun counts against it, because one client may call for many users. */
   readonly payload?: Schema.Json | undefined
@@ -67,6 +68,7 @@ export const ofCall = (procedure: Procedure, call: Call): Runnable => {
 /** A read. Reads have no order, so a costly one holds up only those of the same procedure. */
 export const ofRead = (procedure: Procedure, query: Request, cohort?: number): Runnable => ({
   cohort,
+  isRead: true,
   procedure: procedure.fullName,
   actor: `${procedure.fullName} ${actorOf(procedure, query) ?? shortened(JSON.stringify(query.payload))}`,
   limitMs: procedure.timeLimitMs,
