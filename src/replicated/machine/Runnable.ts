@@ -25,7 +25,9 @@ export interface Runnable {
   /** Whether it is a due row, and whether an earlier try of that was stopped. */
   readonly isDue?: boolean
   readonly isRetry?: boolean | undefined
+  /** Whether it is a read, and whether that renews the answer of a live query. */
   readonly isRead?: boolean
+  readonly isRerun?: boolean
   readonly isInTransaction?: boolean
   /** The payload of a call of a service. An overrun counts against it, because one client may call for many users. */
   readonly payload?: Schema.Json | undefined

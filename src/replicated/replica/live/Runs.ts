@@ -45,7 +45,7 @@ export class Reader {
   constructor(query: Query, values: Provided.Values | undefined) {
     const { isLocal, payload, procedure, service } = query.request
     this.query = query
-    this.runnable = runnableOf(query)
+    this.runnable = { ...runnableOf(query), isRerun: true }
     this.key = JSON.stringify([service, procedure, payload, isLocal])
     this.ownKey = values === undefined ? this.key : this.key + JSON.stringify(values)
   }

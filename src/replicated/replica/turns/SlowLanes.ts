@@ -40,8 +40,12 @@ export class SlowLanes {
    * quick. So it shares a lane only with the suspects that have come at about the same time.
    */
   laneOf(runnable: Runnable, latestEndMs: number): string {
-    const { actor, cohort, isDue, sender } = runnable
-    if (this.costs.isKnownSlow(runnable)) return sender === undefined ? actor : `from ${sender}`
+    const { actor, cohort, isDue, isRerun, sender } = runnable
+    if (this.costs.isKnownSlow(runnable)) {
+      // Reruns ask for their turn first. In one lane with the actor's other long reads, they would always win.
+      if (isRerun) return `rerun ${actor}`
+      return sender === undefined ? actor : `from ${sender}`
+    }
     const group = this.groupOf(runnable)
     if (this.costs.hasSlowSender(runnable)) return `${group} from ${sender}`
     if (isDue) return `${group} due at ${Math.floor(Number(cohort) / togetherMs)}`
