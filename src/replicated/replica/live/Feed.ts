@@ -18,7 +18,6 @@ import { middlewareTimeoutMs } from "../limits.ts"
 import type { Read, Reads } from "../Reads.ts"
 import type { BlockedRequests } from "../transactions/BlockedRequests.ts"
 import { sliceMs } from "../turns/Turns.ts"
-import type { Digest } from "./Digest.ts"
 import type { Client, LiveQueries } from "./LiveQueries.ts"
 import type { Reader, Result } from "./Runs.ts"
 
@@ -28,7 +27,7 @@ export type Screen = (exit: messages.Exit, then: (exit: messages.Exit | undefine
 /** A reader that has its first answer. */
 export interface Subscription extends Reader {
   /** Of the last answer that its handler gave. */
-  digest: Digest
+  digest: string
   readonly screen: Screen | undefined
   /** Sends its last response, and removes it. */
   readonly end: (response: messages.Response) => void
@@ -243,7 +242,7 @@ export class Feed implements Client {
   private newsIn(refreshed: ReadonlyMap<Subscription, Result | undefined>): News {
     const news: News = new Map()
     for (const [subscription, result] of refreshed) {
-      const isChanged = result !== undefined && !result.run.digest.equals(subscription.digest)
+      const isChanged = result !== undefined && result.run.digest !== subscription.digest
       const mustAsk = result?.obstacle ?? (result?.hasToldTime ? this.with.readClock.referral() : undefined)
       if (mustAsk !== undefined || (isChanged && !this.isPushed)) this.outdate(subscription)
       else if (this.unnamed.delete(subscription) || isChanged) {

@@ -62,7 +62,7 @@ export class LiveQueries {
 
   constructor(dependencies: Dependencies) {
     this.with = dependencies
-    this.runs = new Runs(dependencies.machine, (task) => dependencies.after(restMs, task))
+    this.runs = new Runs(dependencies.machine)
     this.metrics = dependencies.metrics
     this.ready = new Backlog({
       turns: dependencies.turns,

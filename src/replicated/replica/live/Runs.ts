@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { Sha256 } from "../../../internal/hashes.ts"
 import { knobs } from "../../../internal/knobs.ts"
 import { Recent } from "../../../internal/Recent.ts"
 import { unshareAll } from "../../../internal/unshared.ts"
@@ -11,17 +12,28 @@ import type { Procedure } from "../../machine/Procedure.ts"
 import type * as Provided from "../../machine/Provided.ts"
 import type { Runnable } from "../../machine/Runnable.ts"
 import type { Call } from "../../machine/Service.ts"
+import { cut } from "../../machine/snapshot/json.ts"
 import type { StateMachine } from "../../machine/StateMachine.ts"
 import { isFarTooLong, jsonOfExit } from "../../wire/frames.ts"
 import type { Exit } from "../../wire/messages.ts"
 import { type Query, type Reading, runnableOf } from "../Queries.ts"
-import { Digest } from "./Digest.ts"
 import { ReadIndex } from "./ReadIndex.ts"
 
 /** Answers that depend on the time are renewed when the log's time has moved this far. */
 const timeStepMs = 1000
 
-/** Only a few longer answers are kept at a time, and a copy would take long. */
+/** A long text is hashed faster in parts, whose bytes stay in the processor's cache. */
+const partLength = 32_768
+
+/** A hash, because texts may be long. */
+const digestOf = (text: string): string => {
+  if (text.length < 64) return text
+  const hash = new Sha256()
+  for (const part of text.length > partLength ? cut([text], partLength) : [text]) hash.add(part)
+  return hash.hex()
+}
+
+/** A longer answer is not copied. That would take too long, and the cache holds only a few of them. */
 const maxCopiedLength = 2 ** 20
 
 /** An answer may be cut from far longer texts, which must not stay in memory with it. */
@@ -61,7 +73,7 @@ export interface Run {
   readonly key: string
   readonly procedure: Procedure
   /** Of its answer. */
-  readonly digest: Digest
+  readonly digest: string
   readonly hasTime: boolean
   readonly hasCaller: boolean
   readonly readers: Set<Reader>
@@ -89,10 +101,8 @@ export class Runs {
   private told: Pick<Call, "quota" | "restoreIndex"> = {}
   private renewedMs = 0
   private readonly machine: StateMachine
-  private readonly later: (task: () => void) => void
 
-  constructor(machine: StateMachine, later: Runs["later"]) {
-    this.later = later
+  constructor(machine: StateMachine) {
     this.machine = machine
   }
 
@@ -109,8 +119,7 @@ export class Runs {
     const { hasCaller = true, hasTime = true, reads = new Map() } = basis ?? {}
     const key = hasCaller ? reader.ownKey : reader.key
     const readers = new Set<Reader>()
-    const digest = new Digest(text, this.later)
-    const run: Run = { key, procedure, digest, hasTime, hasCaller, readers, leaveIndex: () => {} }
+    const run: Run = { key, procedure, digest: digestOf(text), hasTime, hasCaller, readers, leaveIndex: () => {} }
     run.leaveIndex = this.index.add(run, reads)
     this.byProcedure.set(procedure, (this.byProcedure.get(procedure) ?? new Set()).add(run))
     if (hasTime || this.unpredictable.has(procedure)) this.timed.add(run)
@@ -178,7 +187,7 @@ export class Runs {
   probed(run: Run, exit: Exit): void {
     this.observe()
     const runs = this.byProcedure.get(run.procedure)
-    if (runs?.has(run) !== true || new Digest(jsonOfExit(exit), this.later).equals(run.digest)) return
+    if (runs?.has(run) !== true || digestOf(jsonOfExit(exit)) === run.digest) return
     this.unpredictable.add(run.procedure)
     for (const one of runs) this.timed.add(one)
   }
