@@ -5,7 +5,7 @@
  */
 import { Cause, Result } from "effect"
 
-/** Printing so many values takes some tens of milliseconds. */
+/** The most values that are printed. Each byte counts as one, and so do `lengthPerValue` characters. */
 const maxValues = 50_000
 const lengthPerValue = 20
 
@@ -13,7 +13,7 @@ const maxCauses = 3
 const maxFields = 32
 const omitted = "[too large to print]"
 
-/** It calls no getter. */
+/** The elements or properties of a value, without calling any getter. */
 const partsOf = (value: object): Iterable<unknown> =>
   Array.isArray(value) || value instanceof Map || value instanceof Set
     ? value

@@ -10,13 +10,13 @@ const maxLength = 16_383
 
 const empty: object = Object.create(null)
 
-/** Gives a string memory of its own, for all that refer to it. V8 does that when it looks up a property of that name. */
+/** Detaches a string, in place, from the one that it was cut from. V8 does that when it looks up a property of that name. */
 export const unshared = (text: string): string => {
   if (text.length <= maxLength) Reflect.has(empty, text)
   return text
 }
 
-/** Gives each string in a JSON value memory of its own. Returns false, and stops, at one that is too long for that. */
+/** Detaches each string in a JSON value. Returns false as soon as one is too long for that. */
 export const unshareAll = (json: unknown): boolean =>
   typeof json === "string"
     ? unshared(json).length <= maxLength

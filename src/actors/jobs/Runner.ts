@@ -104,7 +104,7 @@ const textOf = ({ cause, message, name }: Error): string =>
 const reasonOf = (cause: Cause.Cause<unknown>): string =>
   keptError(orUnprintable(() => Cause.prettyErrors(trimmedCause(cause)).map(textOf).join("; ")))
 
-/** No report could carry the text of more values, and making it would block the worker. */
+/** Trims a result that is too large for any report, because printing it would block the worker. */
 const textOfResult = (result: unknown): string =>
   Formatter.format(isHuge(result, maxReportBytes) ? trimmed(result) : result)
 

@@ -63,5 +63,5 @@ export const turningSteps = 32
 /** How many running Schedules a worker keeps in memory. Any other is rebuilt from its history. */
 export const keptSchedules = 32_768
 
-/** It keeps the errors of only so many. An error may hold a whole response, even where no measure sees it. */
+/** How many errors a worker keeps per job name. An error may hold a large response in a private field, which `isHuge` cannot see. */
 export const keptErrors = 32

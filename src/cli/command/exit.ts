@@ -12,7 +12,7 @@ export const logUnreported = (cause: Cause.Cause<unknown>): Effect.Effect<void> 
     ? Effect.void
     : Effect.provideService(Effect.logError(cause), Logger.LogToStderr, true)
 
-/** `runMain` ends a failed program at once, and Node then drops what a pipe has not taken yet. Its reader may be stuck. */
+/** Waits until a pipe has taken all output, which Node would drop at the exit. It gives up if the reader is stuck. */
 export const flushOutput: Effect.Effect<void> = Effect.callback<void>((resume) => {
   if (process.stdout.writableLength === 0) resume(Effect.void)
   else process.stdout.write("", () => resume(Effect.void))

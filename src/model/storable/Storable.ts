@@ -168,7 +168,7 @@ const validateString: Validate = (now) => {
   throw refusal(now, "Expected string")
 }
 
-/** A write set does this for all its strings, but a log of commands has none. */
+/** Detaches each checked string from its source. A log of write sets does that when it encodes them. */
 const unsharing = (validate: Validate): Validate => (now, before) =>
   validate(typeof now === "string" ? unshared(now) : now, before)
 

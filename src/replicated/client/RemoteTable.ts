@@ -37,7 +37,7 @@ const explained = <E extends CallError>(error: E): E | RowsRefused => {
   return new RowsRefused(isOld ? { reason: "Unsupported", problem: tooOld } : { reason: "Invalid", problem })
 }
 
-/** A cursor of this length fills most of a frame of the default size. */
+/** A cursor of this length fills half of a frame of the default size. */
 const longCursorLength = 2 ** 19
 
 const blamingCursor = <E>(error: E, { after }: Wire.Selection): E | RowsRefused => {

@@ -1,5 +1,5 @@
 /**
- * What a node knows about a run of a handler before it begins: whose work it is, and how long it may take.
+ * Describes a run of a handler before it begins: whose work it is, and how long it may take.
  *
  * @module
  */

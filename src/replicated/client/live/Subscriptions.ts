@@ -65,7 +65,7 @@ const slowMs = 400
 /** The most reports of silence that one attempt sits out. They come about two seconds apart. */
 const maxPatience = 16
 
-/** The reruns of such a query silence its node too. If it moved on, it would waste that run, and queue again at the next node. */
+/** The reports of silence that a costly query waits through during a rerun. Moving to another node would waste that run. */
 const silencesPerRerun = 2
 
 /** One request for a query, and what its node has said since. */

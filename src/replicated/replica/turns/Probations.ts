@@ -124,7 +124,7 @@ export class Probations {
     return !isKnown
   }
 
-  /** It is at least twice what the slow runs of its procedure have needed lately, until that has cost others a whole limit. */
+  /** A bystander gets up to twice the time of recent slow runs, until the stopped ones have used up a whole limit. */
   private ofBystanderMs(runnable: Runnable): number {
     const { limitMs } = runnable
     const cuts = this.cutsOf(runnable)

@@ -25,8 +25,8 @@ export class SlowLanes {
   groupOf(runnable: Runnable): string {
     const { costs, shortTries } = this
     if (costs.isKnownSlow(runnable)) {
-      // A crowd of endless actors must not take the share of those whose runs end. A read counts as stopped whenever
-      // another node asks for it, so that says nothing about it.
+      // A crowd of endless actors must not take the share of those whose runs end. Reads stay in one group, because
+      // a healthy read also counts as stopped while another node runs it.
       if (runnable.isRead || costs.wasStoppedAfter(runnable) === 0) return runnable.procedure
       return `stopped ${runnable.isDue ? "rows" : "calls"} ${runnable.procedure}`
     }

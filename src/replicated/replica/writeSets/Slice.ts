@@ -244,7 +244,7 @@ export class Slice implements Pace {
     }
   }
 
-  /** Calls that are alike share one record while they are light together. But a stop must know its very run. */
+  /** Similar calls share one record while their total time is light. Under a time limit they do not, since a stop must blame one call. */
   private seriesFor(runnable: Runnable): Timed | undefined {
     const { running } = this
     if (runnable.limitMs < Infinity || running === undefined || isUnderLimit()) return undefined
