@@ -79,7 +79,8 @@ type Report = (problem: string, fault: Fault) => void
 export const isOneTypoApart = (one: string, other: string): boolean => {
   let same = 0
   while (same < one.length && one[same] === other[same]) same++
-  const [a, b] = [one.slice(same), other.slice(same)]
+  const a = one.slice(same)
+  const b = other.slice(same)
   return a.slice(1) === b || a === b.slice(1) || a.slice(1) === b.slice(1) || a === `${b[1]}${b[0]}${b.slice(2)}`
 }
 
@@ -107,7 +108,8 @@ const synonyms = new Map(Object.entries({
 
 /** Whether a name is a close relative of a known one: misspelled, cut short, with a word added, or a synonym. */
 const standsFor = (name: string, known: string): boolean => {
-  const [one, other] = [plain(name), plain(known)]
+  const one = plain(name)
+  const other = plain(known)
   const isCutShort = other.startsWith(one) && one.length > 2 && 2 * one.length >= other.length
   const isExtended = other.length > 2 && (one.startsWith(other) || one.endsWith(other))
   const isTwoTyposApart = other.length > 6 && one.length < 2 * other.length &&
@@ -161,7 +163,8 @@ const mustBe = (form: Form, value: unknown): string => {
 
 /** What an unknown option seems to ask for in vain: a known one that is not given, or an invariant of its own. */
 const meantIn = (options: { readonly [name: string]: unknown }, name: string, table: Table): string | undefined => {
-  const [value, like] = [options[name], meantBy(name, namesIn(table))]
+  const value = options[name]
+  const like = meantBy(name, namesIn(table))
   if (like === undefined || options[like] !== undefined) {
     return [value].flat().some(Predicate.hasProperty("holds")) ? name : undefined
   }

@@ -280,7 +280,8 @@ export const modify: {
   if (row === undefined) throw new TypeError("the function of modify returned nothing; return the new row")
   const next = table.definition.keyOf(row)
   if (compare(next, key) === 0) return table.changed(next, row)
-  const [from, to] = [JSON.stringify(key), JSON.stringify(next)]
+  const from = JSON.stringify(key)
+  const to = JSON.stringify(next)
   throw new TypeError(`modify cannot change the key ${from} to ${to}; remove the row, and set the new one`)
 })
 

@@ -202,7 +202,8 @@ const haveEqualEntries = <A>(left: Vector<A>, right: Vector<A>): boolean =>
   left.firstIndex === right.firstIndex &&
   left.endIndex === right.endIndex &&
   everyUnshared(left, right, left.firstIndex, left.endIndex, (from, to) => {
-    const [lefts, rights] = [leafAt(left, from), leafAt(right, from)]
+    const lefts = leafAt(left, from)
+    const rights = leafAt(right, from)
     for (let index = from; index < to; index++) {
       if (!Equal.equals(entryAt(lefts, index), entryAt(rights, index))) return false
     }
@@ -221,7 +222,8 @@ export const forEachChanged = <A>(
   visit: (entry: A, index: number) => void,
 ): void => {
   everyUnshared(before, after, from, to, (from, to) => {
-    const [olds, news] = [leafAt(before, from), leafAt(after, from)]
+    const olds = leafAt(before, from)
+    const news = leafAt(after, from)
     for (let index = from; index < to; index++) {
       const entry = entryAt(news, index)
       if (entryAt(olds, index) !== entry) visit(entry, index)

@@ -163,7 +163,8 @@ export class Durable {
   /** Whether a disk that holds `before` also holds the durable fields of `after`. */
   isHeld(before: object, after: object): boolean {
     return this.role.durable.every((field) => {
-      const [old, now] = [(before as State)[field], (after as State)[field]]
+      const old = (before as State)[field]
+      const now = (after as State)[field]
       return old === now || (Log.isLog(old) && Log.isLog(now) && Log.diff(old, now) === undefined)
     })
   }

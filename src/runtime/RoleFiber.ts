@@ -84,7 +84,8 @@ const guarded = (role: Role, onCopy: (defect: RoleDefect) => void): Stepper => {
     let codec: SchemaCodec.JsonCodec<A> | undefined
     return (value: A) => SchemaCodec.copy(codec ??= SchemaCodec.make(schema, { disableChecks: true }), value)
   }
-  const [copyState, copyMessage] = [copier(role.state), copier(role.receives)]
+  const copyState = copier(role.state)
+  const copyMessage = copier(role.receives)
   const run: Stepper = (state, stimulus, step) => {
     freeze(state)
     if (stimulus._tag === "Message") freeze(stimulus.message)

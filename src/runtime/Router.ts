@@ -269,6 +269,7 @@ export class Router {
 
 /** Makes the router of a node. */
 export const make: (options: Options) => Effect.Effect<Router> = Effect.fnUntraced(function* (options) {
-  const [recorder, context] = [yield* Recorder, yield* Effect.context<never>()]
+  const recorder = yield* Recorder
+  const context = yield* Effect.context<never>()
   return new Router(options, context, recorder, yield* ThrottledLog.make)
 })

@@ -33,7 +33,8 @@ const ofAll = <A>(parts: ReadonlyArray<A>, narrow: (part: A) => A | undefined): 
 
 const ofArrays = (ast: SchemaAST.Arrays): AST | undefined => {
   const { annotations, checks, context, encodingChecks, isMutable } = ast
-  const [elements, rest] = [ofAll(ast.elements, plainOf), ofAll(ast.rest, plainOf)]
+  const elements = ofAll(ast.elements, plainOf)
+  const rest = ofAll(ast.rest, plainOf)
   if (elements === undefined || rest === undefined) return undefined
   if (elements === ast.elements && rest === ast.rest) return ast
   return new SchemaAST.Arrays(isMutable, elements, rest, annotations, checks, undefined, context, encodingChecks)

@@ -205,7 +205,8 @@ const roundTripOf = (ast: SchemaAST.AST): Validate => {
 
 /** Spares most values without parts the round trip, which would give the same result. */
 const primitive = (ast: SchemaAST.AST): Validate => {
-  const [is, roundTrip] = [Schema.is(schemaOf(ast)), roundTripOf(ast)]
+  const is = Schema.is(schemaOf(ast))
+  const roundTrip = roundTripOf(ast)
   return (now, before) =>
     (typeof now !== "number" || Number.isFinite(now)) && is(now) ? now === 0 ? 0 : now : roundTrip(now, before)
 }
@@ -222,7 +223,8 @@ const isPlainDate = (value: unknown): boolean =>
 
 /** Spares most dates the round trip too. */
 const date = (ast: SchemaAST.AST): Validate => {
-  const [is, roundTrip] = [Schema.is(schemaOf(ast)), roundTripOf(ast)]
+  const is = Schema.is(schemaOf(ast))
+  const roundTrip = roundTripOf(ast)
   return (now, before) => isPlainDate(now) && is(now) ? freeze(now) : roundTrip(now, before)
 }
 
@@ -443,7 +445,8 @@ class Compiler {
         validate: this.validatorOf(type),
       }
     })
-    const [check, roundTrip] = [checking(ast), roundTripOf(ast)]
+    const check = checking(ast)
+    const roundTrip = roundTripOf(ast)
     return (now, before) => {
       const fitting = members.filter(({ fits }) => fits(now))
       const isClear = fitting.length === 1 && ast.checks === undefined && !fitting.some((one) => one.mayBeMistaken(now))
@@ -457,7 +460,8 @@ class Compiler {
   }
 
   private table(ast: SchemaAST.AST, definition: Definition): Validate {
-    const [check, validate] = [checking(ast), this.validatorOf(definition.row)]
+    const check = checking(ast)
+    const validate = this.validatorOf(definition.row)
     return (now, before) => {
       if (!(now instanceof TableValue) || now.definition !== definition) {
         throw new NotStorable(
@@ -474,7 +478,8 @@ class Compiler {
     const kind = kindOf(ast)
     const [key, value = key] = ast.typeParameters
     if (kind === undefined || key === undefined || value === undefined) return
-    const [validateKey, validateValue] = [this.validatorOf(key), this.validatorOf(value)]
+    const validateKey = this.validatorOf(key)
+    const validateValue = this.validatorOf(value)
     const check = checking(ast)
     return (now, before) => {
       if (!isObject(now) || !kind.is(now)) throw refusal(now, "Expected another collection")

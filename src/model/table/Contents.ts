@@ -124,7 +124,8 @@ export class InHeap<Row extends Indexed> implements Contents<Row> {
 
   /** Takes over rows, and their ascending keys. */
   static of<Row extends Indexed>(keys: Array<Key>, rows: Array<Row>): InHeap<Row> {
-    const [tree, entries] = [loadRows(keys, rows), new Map<string, Array<Entry>>()]
+    const tree = loadRows(keys, rows)
+    const entries = new Map<string, Array<Entry>>()
     tree.forEachPair((key, row) => {
       for (const [name, indexKey] of Object.entries(row.keys)) {
         if (entries.get(name)?.push({ indexKey, key }) === undefined) entries.set(name, [{ indexKey, key }])

@@ -315,7 +315,9 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
   withNew(values: ReadonlyArray<unknown>): TableValue {
     const rows = this.#rows.draft()
     for (const value of values) {
-      const [key, row, size] = [this.#definition.keyOf(value), this.#definition.rowOf(value, rows.header), rows.size]
+      const key = this.#definition.keyOf(value)
+      const row = this.#definition.rowOf(value, rows.header)
+      const size = rows.size
       this.#checkUnique(key, row, undefined, rows)
       rows.put(key, row, undefined)
       if (rows.size === size) throw new DuplicateKey({ index: null, key })

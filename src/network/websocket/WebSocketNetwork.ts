@@ -172,7 +172,8 @@ class Incoming {
     if (current?.life === process.life) return
     this.processes.set(peer, [process, current])
     if (current === undefined || former?.life !== process.life) return
-    const [{ warn }, both] = [this.shared, `${process.address} and ${current.address}`]
+    const { warn } = this.shared
+    const both = `${process.address} and ${current.address}`
     warn("SameName", `two running machines are named "${peer}", at ${both}: stop one, or give it another name`)
   }
 

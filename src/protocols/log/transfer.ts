@@ -50,7 +50,8 @@ export const complete = (state: Stored): Image.Image | null => {
 /** How much of an unfinished snapshot the node has, so that any source with the same one can continue. */
 export const received = (state: Stored): Received | null => {
   if (state.incoming === null) return null
-  const [{ files, image }, length] = [state.incoming, Image.arrived(state)]
+  const { files, image } = state.incoming
+  const length = Image.arrived(state)
   if (files !== undefined) return files.next === null ? null : { image, length, position: files.next }
   return length < image.length ? { image, length } : null
 }
@@ -79,7 +80,8 @@ export function* serve(
   { from }: StepContext,
   { attachedFiles, maxMessageLength, maxParts, readAttached }: ReplicaOptions & WithFiles,
 ): Reporting<Parts> {
-  const [image, { attachment, length: own }] = [Image.sent(state.snapshot), state.snapshot]
+  const image = Image.sent(state.snapshot)
+  const { attachment, length: own } = state.snapshot
   const index = nextPart(state, received, attachedFiles !== undefined)
   yield* emit(Served({ node: from.node, first, received: { image, length: index }, isLast: false }))
   const offer = attachment && (index < own || index >= image.length) ? attachedFiles?.offer(attachment.name) : undefined
@@ -161,7 +163,8 @@ const above = ({ log }: Stored, { end, round }: Image.Image): Stored["log"] =>
 
 /** Replaces all slots below the end of the complete snapshot, whatever the node held there: some of it may never have been chosen. */
 export function* install<State extends Stored>(state: State, image: Image.Image): Reporting<State> {
-  const [{ checked = image.length, ...own }, name] = [image, state.incoming?.files?.offer.name]
+  const { checked = image.length, ...own } = image
+  const name = state.incoming?.files?.offer.name
   // With the files, the node has the snapshot as its sender has it.
   const snapshot: Image.Image = name === undefined
     ? image

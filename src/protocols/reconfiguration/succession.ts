@@ -112,7 +112,8 @@ function* drawDisk({ nonces }: Setup): Action<number> {
 
 /** The past protocols of a node that leaves its view. */
 const pastOf = (state: State, setup: Setup): State["pastProtocols"] => {
-  const [{ pastProtocols }, { name }] = [state, setup.stageOf(state).protocol]
+  const { pastProtocols } = state
+  const { name } = setup.stageOf(state).protocol
   const isCommon = setup.common?.includes(name) ?? true
   return isCommon || pastProtocols.includes(name) ? pastProtocols : [...pastProtocols, name]
 }
@@ -131,7 +132,8 @@ export function* enter(
 ): Action {
   const { chosen, log, parts, pending, snapshot } = old
   const { self } = context
-  const [left, { engine, members }] = [setup.stageOf(old), setup.stageOf({ current: view })]
+  const left = setup.stageOf(old)
+  const { engine, members } = setup.stageOf({ current: view })
   const isAgain = view.number === left.view.number && old.mode._tag === "Standby"
   invariant(view.number > left.view.number || isAgain, `view ${view.number} does not follow view ${left.view.number}`)
   invariant(chosen >= view.start, `view ${view.number} starts at slot ${view.start}, but slot ${chosen} is not decided`)

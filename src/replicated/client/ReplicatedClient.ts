@@ -153,7 +153,8 @@ export const makeRouted: (
   transportTo: TransportTo | undefined,
 ) => Effect.Effect<ReplicatedClientService, never, Scope.Scope> = Effect.fnUntraced(
   function* (transports, options, transportTo) {
-    const [context, { after }] = [yield* Effect.context<never>(), yield* Timers]
+    const context = yield* Effect.context<never>()
+    const { after } = yield* Timers
     const stall = yield* makeReport(Effect.runForkWith(context))
     const home = yield* ofCluster(transports, options, stall)
     const connect: Connect = (partition, scope) => {
@@ -230,7 +231,8 @@ const lanesTo = ({ any, leader }: Nodes, deadlines: Deadlines<Expiring>, after: 
     return () => ({ ...makeLane(route), spares })
   }
   // Separate limits: reads continue while no leader takes calls, and stale reads while no leader confirms a read.
-  const [calls, queries] = [new Lanes(withSpares(leader)), new Lanes(withSpares(leader))]
+  const calls = new Lanes(withSpares(leader))
+  const queries = new Lanes(withSpares(leader))
   const staleQueries = new Lanes(withSpares(any))
   // A node passes on the requests of its guests. They must not hold up its other ones, or fill their session.
   const guests = withSpares(leader)()
@@ -338,7 +340,8 @@ const nodesOf = (
     return transport && addresses().includes(transport.address) ? undefined : transport
   }
   const linkThrough = (by: Link, node: NodeId) => new Link(indirect(node, by, unlisted, after), after)
-  const [leader, any] = [new Route(fork, links, first, "leader", linkThrough), new Route(fork, links, first, "any")]
+  const leader = new Route(fork, links, first, "leader", linkThrough)
+  const any = new Route(fork, links, first, "any")
   const routes = [leader, any]
   const outage = outageReporter(links, onOutage)
   for (const link of links) link.addUser(outage)

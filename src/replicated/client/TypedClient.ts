@@ -187,7 +187,8 @@ export const make = <Rpcs extends Rpc.Any, Change>(definition: Definition<Rpcs, 
   const procedures = Array.from(rpcs.requests.values(), (rpc) => makeStub(service, rpc))
   const each = (of: (procedure: Stub) => (payload: unknown, options?: CallOptions) => unknown): object =>
     Object.fromEntries(procedures.map((procedure) => {
-      const [subject, method] = [`${service}.${procedure.name}`, of(procedure)]
+      const subject = `${service}.${procedure.name}`
+      const method = of(procedure)
       return [procedure.name, (payload: unknown, options?: CallOptions) => {
         // `Effect.forEach(payloads, client.Put)` passes an index.
         if (typeof options === "object") checkOptions(subject, options, callForms)
@@ -313,7 +314,9 @@ const makeStub = (service: string, rpc: Rpc.Any): Stub => {
   const props = propsOf(rpc)
   const { _tag: procedure, annotations, middlewares, payloadSchema, successSchema } = props
   const codec = (schema: Schema.Top) => SchemaCodec.make(schema as Schema.Codec<unknown, unknown>, parseOptionsOf(rpc))
-  const [payloads, successes, errors] = [codec(payloadSchema), codec(successSchema), codec(Middleware.errorOf(rpc))]
+  const payloads = codec(payloadSchema)
+  const successes = codec(successSchema)
+  const errors = codec(Middleware.errorOf(rpc))
   const defectSchema = defectSchemaOf(rpc)
   const defects = defectSchema && codec(defectSchema)
   const isReadOnly = Context.get(annotations, ReadOnly)
@@ -330,7 +333,8 @@ const makeStub = (service: string, rpc: Rpc.Any): Stub => {
     }
   }
   const maker = once(() => compiled(payloadSchema))
-  const [construct, encode] = [checked((payload) => maker().make(payload)), checked(payloads.encode)]
+  const construct = checked((payload) => maker().make(payload))
+  const encode = checked(payloads.encode)
   const decode = (exit: messages.Exit): Effect.Effect<unknown, unknown> => {
     switch (exit._tag) {
       case "Success":

@@ -137,7 +137,8 @@ export class DueRow {
 
   /** Whether a new state has this row, as overdue as before. If it was overdue in both ways, a handler may mend either. */
   isLeftIn(state: unknown, before: unknown, timestamp: Timestamp): boolean {
-    const [rows, oldRows] = [partAt(state, this.table.path), partAt(before, this.table.path)]
+    const rows = partAt(state, this.table.path)
+    const oldRows = partAt(before, this.table.path)
     if (!hasDueRows(rows) || !hasDueRows(oldRows)) return false
     if (!rows.has(this.key)) return false
     return oldRows.definition.dueIndexes.every((name) => {
@@ -247,7 +248,8 @@ export class DueRows {
 
   private mostOverdueAt(timestamp: Timestamp): DueRow | undefined {
     const { due, dueDate } = this.first
-    const [byTimeMs, byDateMs] = [due?.atMs ?? Infinity, timeOf(dueDate?.atMs ?? Infinity, timestamp)]
+    const byTimeMs = due?.atMs ?? Infinity
+    const byDateMs = timeOf(dueDate?.atMs ?? Infinity, timestamp)
     if (Math.min(byTimeMs, byDateMs) > timestamp.nowMs) return undefined
     return byTimeMs <= byDateMs ? due : dueDate
   }

@@ -188,7 +188,8 @@ export class DueWork<Frame> {
   private nextDeadline(): number | undefined {
     const deadlines = this.service.deadlines?.ofState
     if (deadlines === undefined) return undefined
-    const [state, where] = [this.instance.state(), `${this.service.name}, when it is due`]
+    const state = this.instance.state()
+    const where = `${this.service.name}, when it is due`
     try {
       const { exit } = state.passTo(
         state.value,
@@ -208,7 +209,8 @@ export class DueWork<Frame> {
     const deadlines = this.service.deadlines?.ofState
     if (deadlines === undefined || !this.runsDeadlines) return
     const where = `${this.service.name}, what is due`
-    let [runs, latest] = [0, -Infinity]
+    let runs = 0
+    let latest = -Infinity
     while (this.deadline !== undefined && this.deadline <= nowMs) {
       try {
         runs = this.deadline > latest ? 0 : runs + 1

@@ -192,7 +192,8 @@ export class ServiceInstance {
   /** Lets the calls of a waiting handler see its state. Throws if that cannot be stored. */
   lend(state: unknown, frame: Frame<ServiceInstance>): void {
     if (state === this.stateIn(frame)) return
-    const [frozen, nextIndex] = [this.validateAndFreeze(state, frame), this.indexIn(frame)]
+    const frozen = this.validateAndFreeze(state, frame)
+    const nextIndex = this.indexIn(frame)
     frame.calls?.pending.add({ service: this, state: frozen, changes: [], encoded: [], nextIndex, isSampled: false })
   }
 

@@ -65,7 +65,8 @@ class GuestSessions {
   /** If guests take more than `room`, the least recently used session of the address that takes most. */
   surplus(room: number): string | undefined {
     if (this.length <= room) return undefined
-    let [largest, maxLength] = ["", 0]
+    let largest = ""
+    let maxLength = 0
     // A snapshot does not keep the order of the addresses, so their names break a tie.
     for (const [guest, { length }] of this.addresses) {
       if (length > maxLength || (length === maxLength && guest < largest)) [largest, maxLength] = [guest, length]

@@ -223,9 +223,11 @@ export class StoredState extends State implements Data {
 
   /** They take no fields from the rows that they replace: only the version that wrote them could tell which. */
   override withWritten(place: Place, written: ReadonlyArray<Written>, restamp: (row: unknown) => unknown): TableValue {
-    const [codec, table] = [this.codecAt(place), tableAt(this.value, place)]
+    const codec = this.codecAt(place)
+    const table = tableAt(this.value, place)
     if (codec === undefined) return super.withWritten(place, written, restamp)
-    const [rows, { header }] = [table.rows.draft(), table.rows]
+    const rows = table.rows.draft()
+    const { header } = table.rows
     const rowOf = ({ key, row: value, stored }: Written) => {
       const last = stored === undefined ? undefined : Result.getOrThrow(
         codec.decode(key, new Row(stored, noKeys, 0, header.migrations.length), header, this.reader),

@@ -25,7 +25,8 @@ export const interpretedSum = (fields: Fields): Sum => {
   return (next, last) => {
     let sum = 0
     for (const { difference, factor, name } of weighted) {
-      const [now, before] = [next[name], last[name]]
+      const now = next[name]
+      const before = last[name]
       if (now !== before) sum = sum + Math.imul(factor, difference(now, before)) | 0
     }
     return sum
@@ -106,11 +107,14 @@ const elementsOf = (value: unknown): ReadonlyArray<unknown> => Array.isArray(val
 /** For arrays. `at` returns the difference for an index of an array of this length. An element that moves has changed. */
 export const ofArrays = (at: (index: number, length: number) => Difference): Difference => (now, before) => {
   if (now === before) return 0
-  const [next, last] = [elementsOf(now), elementsOf(before)]
+  const next = elementsOf(now)
+  const last = elementsOf(before)
   let sum = 2 * (presence(now, before) + next.length - last.length)
   for (let index = 0; index < next.length || index < last.length; index++) {
-    const [part, known] = [next[index], last[index]]
-    const [ofNext, ofLast] = [at(index, next.length), at(index, last.length)]
+    const part = next[index]
+    const known = last[index]
+    const ofNext = at(index, next.length)
+    const ofLast = at(index, last.length)
     const difference = ofNext !== ofLast
       ? ofNext(part, undefined) + ofLast(undefined, known)
       : part === known
@@ -125,7 +129,8 @@ export const ofArrays = (at: (index: number, length: number) => Difference): Dif
 export const ofEither = (choose: (value: unknown) => Difference): Difference => (now, before) => {
   if (now === before) return 0
   if (now === undefined || before === undefined) return choose(now === undefined ? before : now)(now, before)
-  const [ofNow, ofBefore] = [choose(now), choose(before)]
+  const ofNow = choose(now)
+  const ofBefore = choose(before)
   return ofNow === ofBefore ? ofNow(now, before) : ofNow(now, undefined) + ofBefore(undefined, before) | 0
 }
 

@@ -135,7 +135,8 @@ export class Applier {
   /** The machine stays as it is until the last step. */
   private *restoring(snapshot: Snapshot, cureOfLoss: string | undefined): Work<void> {
     const { checkpoints, compactor, machine, onProgress, onRestored, rows } = this.with
-    const [size, parts] = [new TextSize(), Iterator.from(snapshot.parts)]
+    const size = new TextSize()
+    const parts = Iterator.from(snapshot.parts)
     const image = yield* Image.reading(parts.map(size.count), cureOfLoss)
     yield* machine.restoring(image, image.store && rows && (yield* rows.opening(snapshot, image.store, parts)))
     this.end = snapshot.end

@@ -341,7 +341,8 @@ export class ClientConnection implements Connection {
   private awaitLeader({ id, other }: messages.AwaitLeader): void {
     const { leaders, stopped } = this.with
     const responseNow = () => {
-      const [why, { leader }] = [stopped(), leaders]
+      const why = stopped()
+      const { leader } = leaders
       if (why !== undefined) return messages.Unavailable({ id, why })
       return leader === null || leader === other ? undefined : messages.Leads({ id, leader })
     }

@@ -127,7 +127,8 @@ export class Compatibility {
 
   private get incompatibilities(): ReadonlyArray<string> {
     return this.used.flatMap((instance) => {
-      const [{ name }, { obstacle, pending: [next] }] = [instance.service, storedStateOf(instance)]
+      const { name } = instance.service
+      const { obstacle, pending: [next] } = storedStateOf(instance)
       const report = this.inspected.get(instance)?.report
       const faults = report === undefined
         ? []
@@ -228,7 +229,9 @@ export class Compatibility {
 
   private inspect(service: ServiceInstance): Effect.Effect<void> {
     const { leader, nowMs } = this.with
-    const [{ name }, version, beganMs] = [service.service, this.versionOf(service), nowMs()]
+    const { name } = service.service
+    const version = this.versionOf(service)
+    const beganMs = nowMs()
     const pause = this.withinShare(this.with.machine.tables === undefined ? rest : this.pauseOfStore())
     const meter = new Meter(roomForTrial, this.with.machine.surroundings.beginSlice(trialMs))
     this.wanted.delete(service)

@@ -151,7 +151,8 @@ export class Parts {
     const { checkpoints, clock, core, limits, liveQueries, longReads, options, setAlarm, viewRequests } = prepared
     const { fork, hostClock, log, machine, origin, self, soon, timers } = this.core = core
     const { clusters, host, others = Effect.succeed([]), services } = this.options = options
-    const [installedEnd, tick] = [() => this.applier.end, () => this.queue.tick()]
+    const installedEnd = () => this.applier.end
+    const tick = () => this.queue.tick()
 
     this.leaders.changed(prepared.leader)
     this.viewRequests = viewRequests
@@ -433,7 +434,8 @@ export class Parts {
   /** Stops serving at once, and fails after the peers have had time to see why. */
   private retire(outvoted: Outvoted, failure: Deferred.Deferred<never, Failure>): Effect.Effect<void> {
     const { error, keepsDisk } = this.onOutvoted(outvoted)
-    const [why, { host }] = [error.message, this.options]
+    const why = error.message
+    const { host } = this.options
     this.compactor.stop(why)
     return Effect.gen({ self: this }, function* () {
       this.stopServing(this.retired = why)

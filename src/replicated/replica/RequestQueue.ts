@@ -159,7 +159,8 @@ export class RequestQueue {
     after: Pick<MachineState, "batches" | "limits">,
     maxCount: number = knobs.maxBatchRequests,
   ): Draft {
-    const [requests, limits] = [this.shift(maxCount), this.with.limits(rules)]
+    const requests = this.shift(maxCount)
+    const limits = this.with.limits(rules)
     if (maxCount > 0 && !Limits.equals(after.limits, limits)) {
       requests.unshift({ entry: Configure({ limits }), length: 0, resolve: ignore, runnable: Runnable.bookkeeping })
     }

@@ -128,12 +128,10 @@ export const makeCore: (
 ) => Effect.Effect<Core, never, ReplicatedLog | Scope.Scope> = Effect.fnUntraced(
   function* (Machine, services, options) {
     const { compactAfterLength = 4_194_304, crashNotes, id: self, mostBytes = Infinity, results } = options
-    const [log, hostClock, timers, random] = [
-      yield* ReplicatedLog,
-      yield* Clock.Clock,
-      yield* Timers,
-      yield* Random.Random,
-    ]
+    const log = yield* ReplicatedLog
+    const hostClock = yield* Clock.Clock
+    const timers = yield* Timers
+    const random = yield* Random.Random
     const tasks = yield* makeTasks
     const { fork } = tasks
     const context = yield* Effect.context<never>()

@@ -172,7 +172,8 @@ export class CommonServices {
   /** The members that are not known to have a migration of this node's, and a version of Synod that can follow it. */
   lacking(service: string, migration: string): ReadonlyArray<NodeId> {
     return this.others.filter((node) => {
-      const [digest, heard] = [this.with.digests.get(node), this.heard.get(node)]
+      const digest = this.with.digests.get(node)
+      const heard = this.heard.get(node)
       const theirs = heard?.digest === digest ? heard?.catalog.find(({ name }) => name === service) : undefined
       return digest !== this.digest &&
         (theirs?.migrations?.includes(migration) !== true || (this.movesTables(service) && theirs.movesTables !== true))

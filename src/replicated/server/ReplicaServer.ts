@@ -65,7 +65,8 @@ export const make: (
     for (const risk of [token && riskOf(token), operatorToken && riskOf(operatorToken, "operatorToken")]) {
       if (risk !== undefined) yield* Effect.logWarning(risk)
     }
-    const [clock, timers] = [yield* Clock.Clock, yield* Timers]
+    const clock = yield* Clock.Clock
+    const timers = yield* Timers
     const scheduler = new Scheduler(() => monotonicMs(clock), timers.after)
     const dependencies: Dependencies = {
       settings,

@@ -303,7 +303,8 @@ const readerOf = (node: NodeId, disk: SqliteDiskService, { protocols }: Dependen
 
 /** The latest view that the node can learn of; `undefined` if the settings have to describe view 1. */
 const findView = Effect.fnUntraced(function* (settings: Settings, stored: Stored, { reach }: Dependencies) {
-  const [{ join, members }, disk] = [settings, yield* SqliteDisk]
+  const { join, members } = settings
+  const disk = yield* SqliteDisk
   const recorded = yield* disk.membership
   const kept = latestOf(stored.state.current ?? undefined, recorded?.lookedUp)
   const isLost = stored.ballot.round === 0 && (yield* disk.isReplaced)
@@ -360,10 +361,12 @@ const withLease = (
 }
 
 const make = Effect.fnUntraced(function* (settings: Settings, dependencies: Dependencies) {
-  const [{ node }, { catalog, isFixed = false, protocols }] = [settings, dependencies]
+  const { node } = settings
+  const { catalog, isFixed = false, protocols } = dependencies
   const disk = yield* SqliteDisk
   yield* checkDisk(settings, disk)
-  const [clock, version] = [yield* Clock.Clock, yield* Version]
+  const clock = yield* Clock.Clock
+  const version = yield* Version
   const read = yield* readerOf(node, disk, dependencies)
   const { book, first, membership, self, warnings } = isFixed
     ? yield* resolveFixed(settings, dependencies)

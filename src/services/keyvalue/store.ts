@@ -200,7 +200,8 @@ const refusalOfPut = (
 const refusalOf = (store: Store, writes: ReadonlyArray<Write>, call: Call): WriteRefused | undefined => {
   const keys = new Set<string>()
   const ahead = new Map<string, number>()
-  let [ofValues, growth] = [0, 0]
+  let ofValues = 0
+  let growth = 0
   for (const write of writes) {
     const { key } = write
     if (keys.has(key)) return new KeyWrittenTwice({ key })

@@ -62,10 +62,12 @@ export const encodeFrame = (segment: number, { oldest, previous, syncs }: Header
 /** The frame with which these bytes of a segment begin, if any. */
 const decodeFrame = (segment: number, rest: Buffer): Frame | undefined => {
   if (rest.length < at.text) return undefined
-  const [length, checksum] = [rest.readUInt32LE(at.length), rest.readUInt32LE(at.checksum)]
+  const length = rest.readUInt32LE(at.length)
+  const checksum = rest.readUInt32LE(at.checksum)
   const bytes = rest.subarray(0, length)
   if (length < at.text || length > rest.length || checksum !== checksumOf(bytes, segment)) return undefined
-  const [previous, oldest] = [bytes.readUInt32LE(at.previous), bytes.readUInt32LE(at.oldest)]
+  const previous = bytes.readUInt32LE(at.previous)
+  const oldest = bytes.readUInt32LE(at.oldest)
   return { syncs: bytes.readDoubleLE(at.syncs), previous, oldest, checksum, bytes }
 }
 
@@ -79,7 +81,8 @@ const follows = (frame: Frame, last: Pick<Frame, "checksum" | "syncs">): boolean
 export const decodeFrames = (segment: number, bytes: Buffer): ReadonlyArray<Frame> => {
   const frames: Array<Frame> = []
   for (let rest = bytes;;) {
-    const [frame, last] = [decodeFrame(segment, rest), frames.at(-1)]
+    const frame = decodeFrame(segment, rest)
+    const last = frames.at(-1)
     if (frame === undefined || (last !== undefined && !follows(frame, last))) return frames
     frames.push(frame)
     rest = rest.subarray(frame.bytes.length)

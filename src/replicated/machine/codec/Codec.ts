@@ -209,7 +209,8 @@ const isJsonSince = (value: unknown, before: unknown): value is Schema.Json => {
 
 /** Tests whether JSON is a value of a Schema, and has no further fields. */
 const exactTestOf = (ast: SchemaAST.AST): (stored: Stored) => boolean => {
-  const [is, parse] = [Schema.is(schemaOf(ast)), SchemaParser.decodeUnknownExit(schemaOf(ast))]
+  const is = Schema.is(schemaOf(ast))
+  const parse = SchemaParser.decodeUnknownExit(schemaOf(ast))
   return (stored) =>
     is(stored) && (typeof stored !== "object" || Exit.isSuccess(parse(stored, { onExcessProperty: "error" })))
 }

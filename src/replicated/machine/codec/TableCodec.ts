@@ -48,7 +48,8 @@ class Sampling {
 
   /** Does the work for a row. */
   time<A>(work: () => A): A {
-    const [isSlow, result] = [this.beginSlice(slowRowMs), work()]
+    const isSlow = this.beginSlice(slowRowMs)
+    const result = work()
     if (this.isLate === undefined) this.isLate = this.beginSlice(sampleMs)
     else this.isOver = (isSlow() && ++this.slowRows === 2) || this.isLate()
     return result
@@ -295,7 +296,8 @@ export class TableCodec implements Codec {
 
   /** Whether another function has given the weights. Older versions of Synod noted none, but the default gives each row 1. */
   private hasOtherWeights({ header, size, weight }: Rows): boolean {
-    const [stored, own] = [header.built[weightFunction], this.definition.header.built[weightFunction]]
+    const stored = header.built[weightFunction]
+    const own = this.definition.header.built[weightFunction]
     return stored !== own && (stored !== undefined || weight === size)
   }
 

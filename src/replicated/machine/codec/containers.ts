@@ -161,7 +161,8 @@ const listsOf = (last: Pair | undefined): readonly [ReadonlyArray<unknown>, Read
 export const tuple = (elements: ReadonlyArray<Codec>, whole: Whole): Codec => ({
   isMutable: whole.isMutable,
   store: (value, last, context) => {
-    const [parts, [values, old]] = [expect(value, isArray), listsOf(last)]
+    const parts = expect(value, isArray)
+    const [values, old] = listsOf(last)
     const stored = elements.map((codec, at) => storeAt(at, codec, parts[at], pairOf(values[at], old[at]), context))
     return stored.every((part, at) => part === old[at]) ? old : stored
   },
@@ -177,7 +178,8 @@ export const tuple = (elements: ReadonlyArray<Codec>, whole: Whole): Codec => ({
 export const list = (element: Codec, whole: Whole, keyOf?: (element: unknown) => unknown): Codec => ({
   isMutable: whole.isMutable,
   store: (value, last, context) => {
-    const [parts, [values, old]] = [expect(value, isArray), listsOf(last)]
+    const parts = expect(value, isArray)
+    const [values, old] = listsOf(last)
     const haveUnknownFields = (places: ReadonlySet<number>) => {
       const gone = old.filter((_, at) => places.has(at))
       // A single element with a collection inside goes by its place. To look at it would cost more than its change.
@@ -230,7 +232,8 @@ const predecessorsOf = (
 }
 
 const goneFrom = (origins: ReadonlyArray<number>, length: number): ReadonlySet<number> => {
-  const [stays, gone] = [new Uint8Array(length), new Set<number>()]
+  const stays = new Uint8Array(length)
+  const gone = new Set<number>()
   for (const origin of origins) if (origin >= 0) stays[origin] = 1
   for (let at = stays.indexOf(0); at >= 0; at = stays.indexOf(0, at + 1)) gone.add(at)
   return gone
@@ -269,7 +272,8 @@ export class Union implements Codec {
   }
 
   store(value: unknown, last: Pair | undefined, context: Context): Stored {
-    const [member, before] = [this.memberOf(value), this.memberOfPair(last)]
+    const member = this.memberOf(value)
+    const before = this.memberOfPair(last)
     if (member === undefined) return this.whole.store(value, last)
     if (member === before) return member.codec.store(value, last, context)
     const stored = member.codec.store(value, undefined, context)
@@ -285,7 +289,8 @@ export class Union implements Codec {
   }
 
   load(stored: Stored, last: Pair | undefined, context: Context): unknown {
-    const [candidates, before] = [this.members.filter(({ mayLoad }) => mayLoad(stored)), this.memberOfPair(last)]
+    const candidates = this.members.filter(({ mayLoad }) => mayLoad(stored))
+    const before = this.memberOfPair(last)
     // Effect tries a BigInt first, wherever it stands.
     if (typeof stored === "string" && candidates.length > 1) return this.whole.load(stored, undefined, context)
     for (

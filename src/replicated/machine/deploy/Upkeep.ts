@@ -95,8 +95,11 @@ class Backfill {
   private slice(rows: Rows, codec: TableCodec, context: Context): Rows {
     const { allowance, allowance: { permits }, beginSlice } = this.resources
     const { done, last } = this.cursors.get(codec) ?? { last: undefined, done: 0 }
-    const [draft, isOver] = [rows.draft(), beginSlice()]
-    let [count, converted, bytes] = [0, 0, 0]
+    const draft = rows.draft()
+    const isOver = beginSlice()
+    let count = 0
+    let converted = 0
+    let bytes = 0
     const rest = rows.contents.rows(spanOf({ after: last === undefined ? undefined : [last, last] }))
     const renew = (key: Key, row: Row) => codec.renewed(key, row, rows.header, context)
     for (const [key, row, result] of codec.limitsIn(context).map(rest, renew)) {

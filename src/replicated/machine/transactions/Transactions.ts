@@ -193,7 +193,8 @@ export class Transactions extends TransactionRecords {
 
   private answer({ attempts }: Ask, sender?: string): ReadonlyArray<Fate> {
     return attempts.map(({ aborts, attempt }) => {
-      const [found, open] = [this.decisions.fateOf(attempt, this.effects.nowMs()), this.open.get(nameOf(attempt))]
+      const found = this.decisions.fateOf(attempt, this.effects.nowMs())
+      const open = this.open.get(nameOf(attempt))
       const ends = found === "aborted" ? open !== undefined || this.followsOldRules : found === "open" && aborts
       if (ends) this.abort(attempt, open?.session ?? sender)
       return found

@@ -158,7 +158,8 @@ export class LockSet {
   private addRow(lock: ReadLock | WriteLock): void {
     const table = `${lock.service} ${lock.table}`
     const row = `${table} ${JSON.stringify(lock.key)}`
-    const [read, write] = [`Read ${row}`, `Write ${row}`]
+    const read = `Read ${row}`
+    const write = `Write ${row}`
     if (!this.isNew(lock._tag === "Read" ? read : `${write} ${JSON.stringify(lock.indexed)}`, lock)) return
     this.opposed.add(write)
     if (lock._tag === "Read") return void this.marks.add(read)

@@ -114,7 +114,8 @@ export class Runs {
 
   /** Adds a run that has just been made for a reader, after `observe`. Follow it with `join` or `release`. */
   add(reader: Reader, { basis, exit, hasToldTime, obstacle }: Reading): Result {
-    const [{ procedure }, text] = [reader.query.accepted.located, jsonOfExit(exit)]
+    const { procedure } = reader.query.accepted.located
+    const text = jsonOfExit(exit)
     // It is unknown what a run has read that was stopped.
     const { hasCaller = true, hasTime = true, reads = new Map() } = basis ?? {}
     const key = hasCaller ? reader.ownKey : reader.key

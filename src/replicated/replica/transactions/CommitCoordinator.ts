@@ -160,7 +160,8 @@ export class CommitCoordinator {
       const fates = found.map((fate, at) => fate === "open" && attempts[at]?.aborts === true ? "aborted" : fate)
       for (const open of asked.filter((_, at) => fates[at] !== found[at])) this.countAbort(open, homeMs)
       const namesOf = (fate: string) => asked.filter((_, at) => fates[at] === fate).map(({ name }) => name)
-      const [committed, aborted] = [namesOf("committed"), namesOf("aborted")]
+      const committed = namesOf("committed")
+      const aborted = namesOf("aborted")
       return committed.length + aborted.length === 0 ? Effect.void : send(null, { _tag: "Finish", committed, aborted })
     })
   }
