@@ -36,7 +36,7 @@ export const slip: Slip = {
   hint: { service: "deploys" },
   edits: [{
     file: "src/replicated/machine/codec/TableCodec.ts",
-    from: "migrations.slice(version)",
+    from: "migrations.slice(row.version)",
     to: "migrations",
   }],
   witness: Effect.gen(function* () {
