@@ -62,6 +62,14 @@ const applyMask = (payload: DataView, mask: number): void => {
   for (; at < byteLength; at++) payload.setUint8(at, payload.getUint8(at) ^ mask >> 8 * (at % 4))
 }
 
+let lastToPeer: { readonly text: string; readonly frame: Uint8Array } | undefined
+
+/** A node connects to each of its peers, and needs no mask there. So all can share the frame of a broadcast. */
+const frameToPeer = (text: string, length: number | undefined): Uint8Array => {
+  if (lastToPeer?.text !== text) lastToPeer = { text, frame: textFrame(text, "connecting", length) }
+  return lastToPeer.frame
+}
+
 const masks = new DataView(new ArrayBuffer(4096))
 let unusedMaskBytes = 0
 
@@ -202,9 +210,10 @@ export class Connection implements Channel {
    * closing, it sends nothing and does not call back. `bytes` is its exact length in UTF-8, if that is known.
    */
   send(text: string, onSent?: () => void, bytes?: number): void {
-    if (this.socket.readyState === this.socket.OPEN) {
-      this.stream.write(textFrame(text, this.side, bytes, this.nextMask?.()), onSent)
-    }
+    const { nextMask, side, socket, stream } = this
+    if (socket.readyState !== socket.OPEN) return
+    const isToPeer = side === "connecting" && nextMask === undefined
+    stream.write(isToPeer ? frameToPeer(text, bytes) : textFrame(text, side, bytes, nextMask?.()), onSent)
   }
 
   ping(): void {

@@ -10,6 +10,7 @@
  */
 import { Schema } from "effect"
 import { compiled } from "../../internal/compiled.ts"
+import { memoizeLast } from "../../internal/memoize.ts"
 import type * as Address from "../../model/Address.ts"
 import * as JsonText from "../../model/JsonText.ts"
 import type { NodeId } from "../../model/NodeId.ts"
@@ -65,8 +66,11 @@ export const open = (
   message,
 })
 
+/** The peers of a broadcast get the very same string, which is then made into bytes only once. */
+const bracketed = memoizeLast((text) => `[${text}]`)
+
 /** Makes a frame of encoded datagrams. */
-export const join = (datagrams: ReadonlyArray<string>): string => `[${datagrams.join(",")}]`
+export const join = (datagrams: ReadonlyArray<string>): string => bracketed(datagrams.join(","))
 
 /** The bytes that a frame adds: once for itself, and for each datagram after the first. */
 export const overhead = { frame: 2, datagram: 1 }

@@ -244,7 +244,18 @@ class Single implements Retained, TopicLink {
 
 const onlyOf = <A>(all: ReadonlyArray<A> | undefined): A | undefined => all?.length === 1 ? all[0] : undefined
 
-type Appended = readonly [changes: Changes, limits: Limits, topics: TopicsOfChanges]
+/** A call that is not measured and linked yet. */
+class Appended {
+  readonly changes: Changes
+  readonly limits: Limits
+  readonly topics: TopicsOfChanges
+
+  constructor(changes: Changes, limits: Limits, topics: TopicsOfChanges) {
+    this.changes = changes
+    this.limits = limits
+    this.topics = topics
+  }
+}
 
 /** The changes of a service, from index 1 on. The oldest are dropped when there are too many. */
 export class ChangeHistory {
@@ -317,14 +328,14 @@ export class ChangeHistory {
   }
 
   /** Adds the changes of a call. */
-  append(...call: Appended): void {
-    if (this.appended.push(call) === knobs.maxAppended) this.catchUp()
+  append(changes: Changes, limits: Limits, topics: TopicsOfChanges): void {
+    if (this.appended.push(new Appended(changes, limits, topics)) === knobs.maxAppended) this.catchUp()
   }
 
   /** Links the appended calls, and drops the oldest ones. Whatever depends on that does it first. */
   catchUp(): void {
     if (this.appended.length === 0) return
-    for (const [changes, { historyCalls, historyLength }, topics] of this.appended.splice(0)) {
+    for (const { changes, limits: { historyCalls, historyLength }, topics } of this.appended.splice(0)) {
       this.retain(changes, topics, historyLength)
       while (this.retained.length - this.head > historyCalls || this.length > historyLength) this.dropFirst()
     }

@@ -54,18 +54,28 @@ const actorOf = ({ actorKeys, fullName, ownerOf }: Procedure, { payload, service
   return actorKeys && shortened(nameOfActor(service, actorKeys.textOf(partAt(payload, ["key"]) as ActorKey)))
 }
 
-/** A call. Those of one session to one service have the same actor, so they keep their order. */
-export const ofCall = (procedure: Procedure, call: Call): Runnable => {
-  const actor = actorOf(procedure, call)
-  return {
-    procedure: procedure.fullName,
-    actor: actor ?? call.session,
-    cohort: call.session,
-    isInTransaction: call.transaction !== undefined,
-    payload: actor === undefined ? call.payload : undefined,
-    limitMs: procedure.timeLimitMs,
+/** Like a `Request` of the leader's queue, it must not be a literal. */
+class OfCall implements Runnable {
+  readonly procedure: string
+  readonly actor: string
+  readonly cohort: string
+  readonly isInTransaction: boolean
+  readonly payload: Schema.Json | undefined
+  readonly limitMs: number
+
+  constructor(procedure: Procedure, call: Call) {
+    const actor = actorOf(procedure, call)
+    this.procedure = procedure.fullName
+    this.actor = actor ?? call.session
+    this.cohort = call.session
+    this.isInTransaction = call.transaction !== undefined
+    this.payload = actor === undefined ? call.payload : undefined
+    this.limitMs = procedure.timeLimitMs
   }
 }
+
+/** A call. Those of one session to one service have the same actor, so they keep their order. */
+export const ofCall = (procedure: Procedure, call: Call): Runnable => new OfCall(procedure, call)
 
 /** A read. Reads have no order, so a costly one holds up only those of the same procedure. */
 export const ofRead = (procedure: Procedure, query: Request, cohort?: number): Runnable => ({

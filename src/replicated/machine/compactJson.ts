@@ -10,7 +10,7 @@
  * @module
  */
 import type { Schema } from "effect"
-import { unshared } from "../../internal/unshared.ts"
+import { maxHashedLength, unshared } from "../../internal/unshared.ts"
 import { isObject, type Properties } from "../../model/storable/freeze.ts"
 import { setField } from "./stored/Stored.ts"
 
@@ -44,15 +44,22 @@ export type Shape = readonly [tag: string | null, names: ReadonlyArray<string>]
 interface Known {
   readonly code: number
   readonly tag: string | null
-  readonly names: ReadonlyArray<string>
+  /** With `_tag`, if it has a tag. */
+  readonly keys: ReadonlyArray<string>
 }
+
+const knownOf = (number: number, [tag, names]: Shape): Known => ({
+  code: codeOf(shaped, number),
+  tag,
+  keys: tag === null ? names : ["_tag", ...names],
+})
 
 /** By tag, or else by first name. */
 type Shapes = Map<string | undefined, Array<Known>>
 
 const add = (shapes: Shapes, known: Known): void => {
-  const similar = shapes.get(known.tag ?? known.names[0])
-  if (similar === undefined) shapes.set(known.tag ?? known.names[0], [known])
+  const similar = shapes.get(known.tag ?? known.keys[0])
+  if (similar === undefined) shapes.set(known.tag ?? known.keys[0], [known])
   else if (similar.length < maxSimilarShapes) similar.push(known)
 }
 
@@ -60,11 +67,10 @@ const tagOf = (firstName: string | undefined, value: unknown): string | null =>
   firstName === "_tag" && typeof value === "string" ? value : null
 
 /** An object is given by two arrays. A `for…in` would need none, but in some processes V8 takes five times as long for it. */
-const hasShape = (keys: ReadonlyArray<string>, values: ReadonlyArray<unknown>, { names, tag }: Known): boolean => {
-  const first = tag === null ? 0 : 1
-  if (keys.length !== first + names.length || (tag !== null && tag !== tagOf(keys[0], values[0]))) return false
-  for (let at = first; at < keys.length; at++) {
-    if (keys[at] !== names[at - first] || values[at] === undefined) return false
+const hasShape = (keys: ReadonlyArray<string>, values: ReadonlyArray<unknown>, known: Known): boolean => {
+  if (keys.length !== known.keys.length || (known.tag !== null && known.tag !== values[0])) return false
+  for (let at = 0; at < keys.length; at++) {
+    if (keys[at] !== known.keys[at] || values[at] === undefined) return false
   }
   return true
 }
@@ -83,14 +89,14 @@ const sketchOf = (text: string): number => {
   return hash & 0x3fffffff
 }
 
-/** Numbers strings. A Map hashes every unit of each, so it gets only those long ones that their sketches do not tell apart. */
+/** Numbers strings. V8 hashes a very long one by its length alone, so the Map gets only those that their sketches do not tell apart. */
 class Strings {
   private readonly all: Array<string> = []
   private readonly numbers = new Map<number | string, number>()
 
   /** The number of a string, or `undefined` if it is new. Then it gets the next one. */
   note(text: string): number | undefined {
-    const sketch = text.length < minLongLength ? text : sketchOf(text)
+    const sketch = text.length <= maxHashedLength ? text : sketchOf(text)
     const similar = this.numbers.get(sketch)
     if (similar !== undefined && (sketch === text || this.all[similar] === text)) return similar
     const number = similar === undefined ? undefined : this.numbers.get(text)
@@ -154,7 +160,7 @@ class Writer {
     const all = Object.keys(object).filter((name) => object[name] !== undefined)
     const tag = tagOf(all[0], object._tag)
     const names = tag === null ? all : all.slice(1)
-    add(this.own, { code: codeOf(shaped, this.count++), tag, names })
+    add(this.own, knownOf(this.count++, [tag, names]))
     this.tokens.push(codeOf(other, newShape + names.length), tag)
     for (const name of names) this.tokens.push(name)
     for (const name of names) this.write(object[name])
@@ -238,7 +244,7 @@ export class Compact {
 
   constructor(usual: ReadonlyArray<Shape>) {
     this.usual = usual
-    usual.forEach(([tag, names], at) => add(this.shapes, { code: codeOf(shaped, at), tag, names }))
+    usual.forEach((shape, at) => add(this.shapes, knownOf(at, shape)))
   }
 
   stringify(json: unknown): Texts {

@@ -153,7 +153,7 @@ export class Applier {
     if (slot !== this.end) violated(`the log has delivered slot ${slot} in place of ${this.end}`)
     this.isWithinSlot = true
     const { engine } = this.with
-    for (const [index, command] of commands.entries()) this.sincePause += engine.apply(command, slot, index)
+    commands.forEach((command, index) => this.sincePause += engine.apply(command, slot, index))
     const completion = engine.completion?.()
     if (completion !== undefined) throw new Incomplete(completion)
     return this.finish(slot)

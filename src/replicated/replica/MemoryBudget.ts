@@ -66,14 +66,18 @@ export class MemoryBudget implements Allowance {
     if (mostBytes === Infinity) this.hearOfDisks([])
   }
 
+  private get keptBytes(): number {
+    return this.snapshotBytes + this.logBytes
+  }
+
   /** How full this node is. */
   get own(): Fullness {
-    return { ...this.self, keptBytes: this.snapshotBytes + this.logBytes }
+    return { ...this.self, keptBytes: this.keptBytes }
   }
 
   /** A node that has no room for more data, if any. */
   get full(): Fullness | undefined {
-    const { keptBytes } = this.own
+    const { keptBytes } = this
     return keptBytes >= this.smallest.mostBytes ? { ...this.smallest, keptBytes } : this.fullDisk
   }
 

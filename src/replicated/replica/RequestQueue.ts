@@ -31,12 +31,25 @@ export type Outcome = Answer | Unanswered
 /** Receives the outcome. Called once, unless the replica stops first. */
 export type Resolve = (outcome: Outcome) => void
 
-/** An entry, and the callback for its outcome. */
-export interface Request extends Item {
+/**
+ * An entry, and the callback for its outcome. If it were a literal, V8 would see a whole burst survive a collection, and make all
+ * later ones in its old space. Each would then keep its payload and its closures alive until the next full collection.
+ */
+export class Request implements Item {
   readonly entry: Entry
   /** The `JsonLength` of its payload. */
   readonly length: number
   readonly resolve: Resolve
+  readonly runnable: Runnable.Runnable
+  readonly onSetAside: (() => void) | undefined
+
+  constructor(entry: Entry, length: number, resolve: Resolve, runnable: Runnable.Runnable, onSetAside?: () => void) {
+    this.entry = entry
+    this.length = length
+    this.resolve = resolve
+    this.runnable = runnable
+    this.onSetAside = onSetAside
+  }
 }
 
 /** A batch, and a request for each of its entries. */
@@ -127,7 +140,7 @@ export class RequestQueue {
   /** Queues an entry, or reports why it cannot. `onSetAside` is called if it has to wait for a slow call. */
   add(entry: Entry, length: number, resolve: Resolve, onSetAside?: () => void): void {
     if (this.open >= maxOpenRequests) return resolve(overloaded)
-    const request = { entry, length, resolve, runnable: this.runnableOf(entry), onSetAside }
+    const request = new Request(entry, length, resolve, this.runnableOf(entry), onSetAside)
     if (this.waiting.aheadOf(request) >= maxCallsPerActor) return resolve(crowded)
     this.open++
     this.waiting.push(request)
@@ -162,7 +175,7 @@ export class RequestQueue {
     const requests = this.shift(maxCount)
     const limits = this.with.limits(rules)
     if (maxCount > 0 && !Limits.equals(after.limits, limits)) {
-      requests.unshift({ entry: Configure({ limits }), length: 0, resolve: ignore, runnable: Runnable.bookkeeping })
+      requests.unshift(new Request(Configure({ limits }), 0, ignore, Runnable.bookkeeping))
     }
     if (this.ticking === "wanted") this.ticking = "under way"
     return { requests, batch: this.batchOf(requests, rules, after.batches) }

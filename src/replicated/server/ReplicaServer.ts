@@ -136,8 +136,28 @@ interface Dependencies {
 /** How often to ping a client. After three pings without a sign of life it counts as gone. */
 const heartbeatMs = 5000
 
-interface RequestJob extends Job {
-  readonly isCall: boolean
+/** A call or a query, as the scheduler sees it. Like a `Request` of the leader's queue, it must not be a literal. */
+class RequestJob implements Job {
+  readonly kind: string
+  readonly length: number
+  readonly request: Call | Query
+  private readonly onStart: (request: Call | Query) => void
+
+  constructor(request: Call | Query, onStart: RequestJob["onStart"]) {
+    const { headers, procedure } = request
+    this.kind = procedure
+    this.length = payloadLength(request) + (headers === undefined ? 0 : JsonLength.of(headers))
+    this.request = request
+    this.onStart = onStart
+  }
+
+  owner(): string {
+    return actorOf(this.request) ?? this.request.service
+  }
+
+  start(): void {
+    this.onStart(this.request)
+  }
 }
 
 /** Passes the requests on a WebSocket to the replica, and its responses back. */
@@ -238,15 +258,8 @@ class ClientSocket {
   }
 
   private schedule(request: Call | Query): void {
-    const { headers, id, procedure } = request
-    const length = payloadLength(request) + (headers === undefined ? 0 : JsonLength.of(headers))
-    const job = {
-      kind: procedure,
-      isCall: request._tag === "Call",
-      length,
-      owner: () => actorOf(request) ?? request.service,
-      start: () => this.start(request),
-    }
+    const { id } = request
+    const job = new RequestJob(request, this.start)
     this.open.set(id, job)
     if (this.with.scheduler.submit(this.client.flow, job)) return
     this.open.delete(id)
@@ -254,7 +267,7 @@ class ClientSocket {
   }
 
   /** Gives the replica a request whose turn has come, unless only the operator may make it. */
-  private start(request: Call | Query): void {
+  private readonly start = (request: Call | Query): void => {
     if (isReserved(request)) {
       const refuse = (problem: string) => this.onResponse(refusalOf(request, problem))
       if (!this.client.isOperator(isOfOperator(request), refuse)) return
@@ -278,7 +291,7 @@ class ClientSocket {
     else if (!wasOpen && isLast(response)) watches.delete(id)
     const shown = this.client.guest === undefined ? response : forGuest(response)
     // A call has taken effect. What a node has signed was limited before that.
-    const isOwed = job?.isCall === true || response._tag === "Attested"
+    const isOwed = job?.request._tag === "Call" || response._tag === "Attested"
     const length = isOwed ? this.respond(shown) : this.respondWithinLimit(shown)
     if (job !== undefined) this.with.scheduler.finish(this.client.flow, job, length)
   }

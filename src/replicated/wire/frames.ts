@@ -125,7 +125,8 @@ export const encodeResponse = (response: messages.Response): string => {
  * Collects messages, and sends them in one frame at the end of the turn. They are plain JSON; the receiver checks them.
  */
 export class Outbox {
-  private texts: Array<string> = []
+  /** The next frame, but for its last bracket. Brackets around a joined text would make the socket copy it once more. */
+  private pieces: Array<string> = []
   private length = 0
   private isScheduled = false
   private readonly send: (frame: string) => void
@@ -137,7 +138,7 @@ export class Outbox {
   /** Sends a message, given as JSON. */
   push(text: string): void {
     if (this.length + text.length >= maxSharedFrameLength) this.flush()
-    this.texts.push(text)
+    this.pieces.push(this.length === 0 ? "[" : ",", text)
     this.length += text.length + 1
     if (this.isScheduled) return
     this.isScheduled = true
@@ -149,9 +150,10 @@ export class Outbox {
 
   /** Sends the waiting messages now. */
   flush(): void {
-    if (this.texts.length === 0) return
-    const frame = `[${this.texts.join(",")}]`
-    this.texts = []
+    if (this.length === 0) return
+    this.pieces.push("]")
+    const frame = this.pieces.join("")
+    this.pieces = []
     this.length = 0
     this.send(frame)
   }

@@ -35,27 +35,44 @@ interface Header {
 interface Frame extends Header {
   readonly checksum: number
   /** The whole frame, including its header. */
-  readonly bytes: Buffer
+  readonly bytes: Uint8Array
 }
 
 /** Where each field begins. Numbers are little-endian. */
 const at = { checksum: 0, length: 4, previous: 8, oldest: 12, syncs: 16, text: 24 } as const
 
-/** Most frames fit in here, and need no memory of their own. */
-const scratch = Buffer.alloc(2 ** 21)
+/** Memory for a frame. The views are made once: with cold caches, the methods of a Buffer take longer than the frame's text. */
+class Room {
+  readonly buffer: ArrayBuffer
+  readonly header: DataView
+  readonly text: Uint8Array
 
-const checksumOf = (bytes: Buffer, segment: number): number => crc32(bytes.subarray(at.length), segment)
+  constructor(textBytes: number) {
+    this.buffer = new ArrayBuffer(at.text + textBytes)
+    this.header = new DataView(this.buffer, 0, at.text)
+    this.text = new Uint8Array(this.buffer, at.text)
+  }
+}
+
+/** Most frames fit in here, and need no memory of their own. */
+const scratch = new Room(2 ** 21)
+
+const encoder = new TextEncoder()
+
+const checksumOf = ({ buffer, byteOffset, length }: Uint8Array, segment: number): number =>
+  crc32(new Uint8Array(buffer, byteOffset + at.length, length - at.length), segment)
 
 /** Makes a frame for a segment. Its bytes are valid until the next call. */
 export const encodeFrame = (segment: number, { oldest, previous, syncs }: Header, text: string): Frame => {
-  const room = at.text + 3 * text.length <= scratch.length ? scratch : Buffer.alloc(at.text + Buffer.byteLength(text))
-  const bytes = room.subarray(0, at.text + room.write(text, at.text))
-  bytes.writeUInt32LE(bytes.length, at.length)
-  bytes.writeUInt32LE(previous, at.previous)
-  bytes.writeUInt32LE(oldest, at.oldest)
-  bytes.writeDoubleLE(syncs, at.syncs)
+  const room = 3 * text.length <= scratch.text.length ? scratch : new Room(Buffer.byteLength(text))
+  const { buffer, header } = room
+  const bytes = new Uint8Array(buffer, 0, at.text + encoder.encodeInto(text, room.text).written)
+  header.setUint32(at.length, bytes.length, true)
+  header.setUint32(at.previous, previous, true)
+  header.setUint32(at.oldest, oldest, true)
+  header.setFloat64(at.syncs, syncs, true)
   const checksum = checksumOf(bytes, segment)
-  bytes.writeUInt32LE(checksum, at.checksum)
+  header.setUint32(at.checksum, checksum, true)
   return { syncs, previous, oldest, checksum, bytes }
 }
 

@@ -57,8 +57,7 @@ const searchMs = 300
 export const settlingMsAfter = (runMs: number): number => runMs < deposingMs ? 0 : searchMs
 
 /** An ordinary call needs a quick answer. One that adds due rows in bulk gains more from long slices. */
-export const callKinds = ["ordinary", "bulk"] as const
-export type CallKind = typeof callKinds[number]
+export type CallKind = "ordinary" | "bulk"
 
 /** More calls of a kind are expected for this long after one. */
 const callersMs = 1000
@@ -217,9 +216,9 @@ export class Turns {
     this.calledMs[kind] = this.nowMs()
   }
 
-  /** Whether a call of this kind has run lately. */
-  expects(kind: CallKind): boolean {
-    return this.nowMs() - this.calledMs[kind] < callersMs
+  /** Whether a call of this kind has run shortly before this time. */
+  expects(kind: CallKind, atMs: number): boolean {
+    return atMs - this.calledMs[kind] < callersMs
   }
 
   /** How long all runs have counted for together. */

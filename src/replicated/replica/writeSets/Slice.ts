@@ -18,7 +18,7 @@ import type { ServiceInstance } from "../../machine/ServiceInstance.ts"
 import type { Draft, Request } from "../RequestQueue.ts"
 import { areAlike, calmRuns, lightMs, slowMs } from "../turns/Costs.ts"
 import { nameOfRun } from "../turns/names.ts"
-import { batchSliceMs, type CallKind, callKinds, sliceMs, type Turns } from "../turns/Turns.ts"
+import { batchSliceMs, type CallKind, sliceMs, type Turns } from "../turns/Turns.ts"
 import type { Chosen } from "./Agenda.ts"
 import type { Agendas, Located } from "./Agendas.ts"
 
@@ -71,9 +71,8 @@ export class Slice implements Pace {
   private readonly cut = new Set<ServiceInstance>()
   private readonly usedMs = { calls: 0, due: 0 }
   private readonly dueRuns = { light: 0, heavy: 0 }
-  /** The kinds of its own calls, and of those that have run lately. */
+  /** The kinds of its own calls. */
   private readonly called = new Set<CallKind>()
-  private readonly expected: ReadonlyArray<CallKind>
   /** The size of the due tables before the call that is running, until an ordinary call is found. */
   private rowsBefore = 0
   /** The class whose time is running, and its run if that has begun. */
@@ -95,7 +94,6 @@ export class Slice implements Pace {
     this.with = dependencies
     this.plan = plan
     this.draft = draft
-    this.expected = callKinds.filter((kind) => dependencies.turns.expects(kind))
     this.beganMs = this.lapMs = dependencies.turns.nowMs()
   }
 
@@ -272,7 +270,7 @@ export class Slice implements Pace {
   }
 
   private serves(kind: CallKind): boolean {
-    return this.called.has(kind) || this.expected.includes(kind)
+    return this.called.has(kind) || this.with.turns.expects(kind, this.beganMs)
   }
 
   /** Calls without a time limit are sure to be quick. Their batch is nearly done after a slice, and a second one would cost more. */

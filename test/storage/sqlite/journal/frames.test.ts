@@ -14,7 +14,7 @@ const second = frameOf(3, 2 ** 40 + 1, first.checksum, "")
 
 it("frames give back their texts, of any length", () => {
   expect(textsIn(3, first, second, { bytes: Buffer.alloc(100) })).toEqual(["naïve 😀", ""])
-  for (const length of [699_042, 699_043, 2 ** 21]) {
+  for (const length of [699_050, 699_051, 2 ** 21]) {
     expect(textsIn(1, frameOf(1, 0, 0, "語".repeat(length)))[0]?.length).toBe(length)
   }
 })
