@@ -145,6 +145,8 @@ export const knobs = {
   maxKeptAnswersLength: 2 ** 23,
   /** A connection gets no further answers to live queries made while about this much of them waits for it. */
   maxUnsentAnswersLength: 2 ** 20,
+  /** The JSON of an answer with this `JsonLength` is made in slices. */
+  longAnswerLength: 2 ** 20,
   /** The verified bundles that are kept, so that each is checked once on its way through a node. */
   maxVerifiedLength: 2 ** 22,
   /** The most queries that wait for their first answer at a time. */

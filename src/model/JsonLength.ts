@@ -35,6 +35,20 @@ const ofChildren = (json: Schema.JsonArray | Schema.JsonObject): number => {
   return length
 }
 
+/** What is left of a length after a value. It stops as soon as that is negative, so its cost is at most that length. */
+export const leftAfter = (json: Schema.Json | undefined, length: number): number => {
+  if (typeof json !== "object" || json === null) return json === undefined ? length : length - of(json)
+  let left = length - 1
+  if (isArray(json)) {
+    for (const item of json) if ((left = leftAfter(item, left)) < 0) break
+    return left
+  }
+  for (const key in json) {
+    if (json[key] !== undefined && (left = leftAfter(json[key], left - 1 - key.length)) < 0) break
+  }
+  return left
+}
+
 /** How many numbers a value has for which the estimate is 5. The JSON of each, with a comma, may take only 4 bytes. */
 const longNumbersIn = (json: Schema.Json | undefined): number =>
   typeof json === "object" && json !== null

@@ -27,7 +27,9 @@ import { pacer } from "./Pacer.ts"
 
 const { Buffer, isUtf8 } = builtin("node:buffer")
 
-const wholeText = 0x81
+/** The bits of a frame's first byte. Only the first frame of a message says that it is text. */
+const startsText = 0x01
+const endsMessage = 0x80
 const masked = 0x80
 
 const encoder = new TextEncoder()
@@ -40,7 +42,7 @@ export const textFrame = (text: string, side: Side, length: number = Buffer.byte
   const maskBytes = side === "connecting" ? 4 : 0
   const head = 2 + lengthBytes + maskBytes
   const frame = Buffer.allocUnsafe(head + length)
-  frame[0] = wholeText
+  frame[0] = startsText | endsMessage
   frame[1] = (maskBytes > 0 ? masked : 0) | (lengthBytes === 0 ? length : lengthBytes === 2 ? 126 : 127)
   if (lengthBytes === 2) {
     frame[2] = length >> 8
@@ -124,6 +126,12 @@ export const broke = "the connection broke"
  */
 const closeReasonOf = (code: number, reason: string): string =>
   code === 1006 ? broke : `the other side closed it: ${reason === "" ? `status ${code}` : reason}`
+
+/** Where a fragment is in its message. */
+export interface Place {
+  readonly isFirst: boolean
+  readonly isLast: boolean
+}
 
 /**
  * An open WebSocket. It carries the texts of the handshake one by one, and after `listen` passes each text to a
@@ -214,6 +222,14 @@ export class Connection implements Channel {
     if (socket.readyState !== socket.OPEN) return
     const isToPeer = side === "connecting" && nextMask === undefined
     stream.write(isToPeer ? frameToPeer(text, bytes) : textFrame(text, side, bytes, nextMask?.()), onSent)
+  }
+
+  /** Like `send`, for a piece of a text. Nothing else may be sent between the first piece and the last. */
+  sendFragment(text: string, { isFirst, isLast }: Place, onSent?: () => void, bytes?: number): void {
+    if (this.socket.readyState !== this.socket.OPEN) return
+    const frame = textFrame(text, this.side, bytes, this.nextMask?.())
+    frame[0] = (isFirst ? startsText : 0) | (isLast ? endsMessage : 0)
+    this.stream.write(frame, onSent)
   }
 
   ping(): void {

@@ -275,13 +275,15 @@ export class ClientConnection implements Connection {
     const { respond, services: provided, subscriptions, values } = requester
     invariant(request.guest === undefined || provided !== undefined, "a guest's query has passed no middleware")
     const { consistency, id } = request
-    const { blocked, liveQueries, machine, queries, readClock, reads } = this.with
+    const { blocked, liveQueries, longAnswers, machine, queries, readClock, reads } = this.with
     // Other connections may share the run of a live query.
     const putsOff = isLive(request) ? undefined : this.putsOff
     const query = { request, accepted, provided, connection: this.number, isClosed: () => this.isClosed, putsOff }
     const ageMs = () => consistency === "stale" ? reads.ageMs : 0
-    const answer = (reading: Reading) =>
-      respond(this.refusalOf(request, reading) ?? messages.Answered({ id, exit: reading.exit, ageMs: ageMs() }))
+    const answer = (reading: Reading) => {
+      const response = this.refusalOf(request, reading) ?? messages.Answered({ id, exit: reading.exit, ageMs: ageMs() })
+      longAnswers.whenReady(reading, () => respond(response))
+    }
     const onParked = () => this.onParked(id)
     const beginLive = () => {
       const reader = new Reader(query, values)

@@ -28,6 +28,7 @@ import type { Core } from "./core.ts"
 import { type Checkpoints, Comparison, Diverged, type Outvoted } from "./divergence.ts"
 import type { Engine } from "./Engine.ts"
 import { defaultMaxPayloadLength } from "./limits.ts"
+import { LongAnswers } from "./LongAnswers.ts"
 import { LiveQueries } from "./live/LiveQueries.ts"
 import { liveMetrics } from "./live/metrics.ts"
 import { LocalPartition } from "./LocalPartition.ts"
@@ -77,6 +78,7 @@ export interface Wiring {
 /** What is made before the other parts. */
 export interface Prepared extends Base, Wiring {
   readonly leader: NodeId | null
+  readonly longAnswers: LongAnswers
   readonly longReads: LongReads
   readonly liveQueries: LiveQueries
   readonly viewRequests: ViewRequests
@@ -92,12 +94,13 @@ export const assemble: (
   const { core, options: { host } } = base
   const metrics = liveMetrics(yield* Effect.context<never>())
   const longReads = new LongReads(core)
-  const liveQueries = new LiveQueries({ ...core, longReads, metrics, queries: () => parts.queries })
+  const longAnswers = new LongAnswers(core)
+  const liveQueries = new LiveQueries({ ...core, longAnswers, longReads, metrics, queries: () => parts.queries })
   const viewRequests = yield* followViews(core.self, core.watches, liveQueries)
   if (host?.onlyView !== undefined) viewRequests.enter(host.onlyView)
   const setAlarm = yield* makeAlarm(core.hostClock, wiring.clock, () => parts.queue.tick())
   const leader = Option.getOrNull(yield* core.log.leader)
-  const parts: Parts = make({ ...base, ...wiring, leader, longReads, liveQueries, viewRequests, setAlarm })
+  const parts: Parts = make({ ...base, ...wiring, leader, longAnswers, longReads, liveQueries, viewRequests, setAlarm })
   return parts
 })
 
@@ -128,6 +131,7 @@ export class Parts {
   readonly reads: Reads
   readonly readClock: ReadClock
   readonly queries: Queries
+  private readonly longAnswers: LongAnswers
   readonly liveQueries: LiveQueries
   readonly blocked: BlockedRequests
 
@@ -194,7 +198,14 @@ export class Parts {
     core.turns.isAwaitingLog = () => queue.isUnderWay || reads.isUnderWay
     core.turns.hasTransactions = () => machine.transactions.open.size > 0
     const readClock = this.readClock = new ReadClock({ ...core, clock, tick })
-    this.queries = new Queries({ ...core, lateStops, longReads, momentOf: (service) => readClock.momentOf(service) })
+    const longAnswers = this.longAnswers = prepared.longAnswers
+    this.queries = new Queries({
+      ...core,
+      lateStops,
+      longAnswers,
+      longReads,
+      momentOf: (service) => readClock.momentOf(service),
+    })
     this.liveQueries = liveQueries
     this.partition = machine.ownership &&
       new LocalPartition(machine, () => liveQueries.runs.endAll(), () => leader.startOver())
@@ -265,6 +276,7 @@ export class Parts {
     const shared = { ...core, queue, reads, leaders, rules, maxPayloadLength }
     return {
       ...shared,
+      longAnswers: this.longAnswers,
       queries,
       readClock,
       liveQueries,
@@ -461,6 +473,7 @@ export class Parts {
     this.reads.stop(why)
     this.readClock.stop(why)
     this.queries.stop(why)
+    this.longAnswers.stop()
     this.core.watches.stop(why)
     this.liveQueries.stop(why)
     this.core.turns.stop()

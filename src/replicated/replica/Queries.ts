@@ -17,6 +17,7 @@ import { SpeculativeRun } from "../machine/transactions/SpeculativeRun.ts"
 import { jsonOfExit } from "../wire/frames.ts"
 import type * as messages from "../wire/messages.ts"
 import type { Core } from "./core.ts"
+import { type Answer, isLong, type LongAnswers } from "./LongAnswers.ts"
 import type { Accepted } from "./payloads.ts"
 import { Backlog, type Item } from "./turns/Backlog.ts"
 import { lightMs, slowMs } from "./turns/Costs.ts"
@@ -39,8 +40,7 @@ export interface Query {
 }
 
 /** What a run of a query has shown. */
-export interface Reading {
-  readonly exit: messages.Exit
+export interface Reading extends Answer {
   readonly hasToldTime: boolean
   readonly obstacle: Obstacle | undefined
   /** The locks for which a linearizable read must wait. */
@@ -58,6 +58,7 @@ export interface Basis {
 
 interface Dependencies extends Pick<Core, "machine" | "timers" | "turns" | "seed" | "isolated"> {
   readonly lateStops: LateStops
+  readonly longAnswers: LongAnswers
   readonly longReads: LongReads
   readonly momentOf: (service: ServiceInstance) => Timestamp
 }
@@ -98,8 +99,8 @@ const overdue: Obstacle = { why: "the read waits behind other long reads", isLas
 const lengthPerMs = 65_536
 
 /** The least that a run counts for. A handler that returns a stored text is quick, however long that is. */
-const sendingMsOf = ({ exit }: Reading): number => {
-  const ms = JsonLength.of(exit) / lengthPerMs
+const sendingMsOf = ({ length }: Reading): number => {
+  const ms = length / lengthPerMs
   return ms < lightMs ? 0 : Math.min(ms, slowMs)
 }
 
@@ -125,16 +126,18 @@ export class Queries {
       isBlocked: (job) => !this.isAbandoned(job) && this.isBlocked(job),
       wake: this.wake,
     })
+    dependencies.longAnswers.listeners.add(() => this.waiting.unblock())
     dependencies.longReads.listeners.add(() => this.waiting.unblock())
   }
 
   /** Runs a query in its turn. A linearizable one names the locks that it has already waited for. */
   soon(query: Query, awaited: Queued["awaited"], then: Queued["then"], onSetAside?: () => void): void {
-    const { machine, timers, turns } = this.with
+    const { longAnswers, machine, timers, turns } = this.with
     const isQuick = query.accepted.located.procedure.timeLimitMs === Infinity && machine.tables === undefined
-    if (isQuick) return then(this.read(query, awaited))
+    if (isQuick && !longAnswers.isBusy) return then(this.read(query, awaited))
     const job = { query, awaited, then, runnable: runnableOf(query), onSetAside, sinceMs: turns.nowMs() }
-    const reading = timers.soon === undefined && this.waiting.size === 0 ? this.now(job) : undefined
+    const runsAtOnce = timers.soon === undefined && this.waiting.size === 0 && !longAnswers.isBusy
+    const reading = runsAtOnce ? this.now(job) : undefined
     if (reading !== undefined) return then(reading)
     this.enqueue(job)
   }
@@ -145,9 +148,10 @@ export class Queries {
     return turns.isSlow(runnable) && turns.overruns.defectOf(query, nameOf) === undefined
   }
 
-  /** Whether a query has to wait until the other nodes know that it is long. */
+  /** Whether a query has to wait for the answer of another, or until the other nodes know that it is long. */
   isBlocked(job: Job): boolean {
-    return this.isSlow(job) && this.with.longReads.mustWait(job.runnable)
+    const { longAnswers, longReads } = this.with
+    return this.isSlow(job) && (longAnswers.isBusy || longReads.mustWait(job.runnable))
   }
 
   /** Runs a query at once, with a time limit of its own. Returns `undefined` if it has turned out to be long, and must wait. */
@@ -325,13 +329,14 @@ export class Queries {
       momentOf(located.service),
       speculation ?? readSet,
     )
-    // A long answer costs more than its handler. Its JSON is kept, so making it here only moves that time into the run.
-    if (readSet !== undefined) jsonOfExit(exit)
+    const length = JsonLength.of(exit)
+    // An answer may cost more than its handler. Its JSON is kept, so making it here only moves that time into the run.
+    if (readSet !== undefined && !isLong({ exit, length })) jsonOfExit(exit)
     const locks = speculation && machine.transactions.locksToAwait(speculation.finish().lockSet, awaited)
     const { hasToldTime, mayKnowCaller: hasCaller, obstacle } = machine
     const basis = readSet && { reads: readSet.finish(), hasTime: hasToldTime || readSet.hasReadDate, hasCaller }
     finishPromises()
-    return { exit, hasToldTime, obstacle, locks, basis }
+    return { exit, length, hasToldTime, obstacle, locks, basis }
   }
 
   private stopped(job: Job, allowedMs: number, ofMemory?: Overrun): Reading {
@@ -362,6 +367,7 @@ const nameOf = ({ request: { payload, procedure, service } }: Query): string =>
 
 const died = (defect: string): Reading => ({
   exit: { _tag: "Died", defect },
+  length: defect.length,
   hasToldTime: false,
   obstacle: undefined,
   locks: undefined,

@@ -41,7 +41,7 @@ export class Request implements Item {
   readonly length: number
   readonly resolve: Resolve
   readonly runnable: Runnable.Runnable
-  readonly onSetAside: (() => void) | undefined
+  readonly onSetAside?: (() => void) | undefined
 
   constructor(entry: Entry, length: number, resolve: Resolve, runnable: Runnable.Runnable, onSetAside?: () => void) {
     this.entry = entry

@@ -11,6 +11,7 @@ import type { Core } from "./core.ts"
 import { maxWatches } from "./limits.ts"
 import type { Feed, Screen, Subscription } from "./live/Feed.ts"
 import type { Reader, Result } from "./live/Runs.ts"
+import type { LongAnswers } from "./LongAnswers.ts"
 import type { Reads } from "./Reads.ts"
 import type { Watcher } from "./Watches.ts"
 import { WatchGuard, type WatchGuardParts } from "./WatchGuard.ts"
@@ -31,6 +32,7 @@ export interface Requester {
 export interface SubscriptionParts extends WatchGuardParts, Pick<Core, "machine" | "watches"> {
   readonly reads: Reads
   readonly feed: Feed
+  readonly longAnswers: LongAnswers
 }
 
 const tooMany = (id: number, what: string): messages.Response => {
@@ -90,11 +92,15 @@ export class Subscriptions {
       this.endLive(id)
       this.respond(response)
     }
-    const subscription = Object.assign(reader, { digest: result.run.digest, screen: this.screen, end })
+    const subscription: Subscription = Object.assign(reader, { digest: undefined, screen: this.screen, end })
     this.endLive(id)
     this.live.set(id, subscription)
     this.with.feed.add(subscription, result)
-    this.respond(messages.Answered({ id, exit: result.exit, ageMs, isLive: true, ...isPushed && { isPushed } }))
+    this.with.longAnswers.whenReady(result, () => {
+      if (this.live.get(id) !== subscription) return
+      subscription.digest = result.run.digest
+      this.respond(messages.Answered({ id, exit: result.exit, ageMs, isLive: true, ...isPushed && { isPushed } }))
+    })
   }
 
   /** Ends a watch or a live query, without a response. */

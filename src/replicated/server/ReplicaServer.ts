@@ -20,7 +20,7 @@ import { SharedRoom } from "../replica/SharedRoom.ts"
 import { actorOf } from "../wire/actorOf.ts"
 import { fitted } from "../wire/answers.ts"
 import type { ReplicaService } from "../wire/Connection.ts"
-import { decodeRequests, encodeResponse, payloadLength } from "../wire/frames.ts"
+import { decodeRequests, encodeResponse, lengthOfText, payloadLength, type Text } from "../wire/frames.ts"
 import { maxAnswerBytes } from "../wire/limits.ts"
 import { isOfFeed } from "../wire/live.ts"
 import * as Members from "../wire/members.ts"
@@ -312,10 +312,10 @@ class ClientSocket {
   }
 
   /** Returns the length of the response in UTF-16 units. */
-  private respond(response: Response, text: string = encodeResponse(response)): number {
+  private respond(response: Response, text: Text = encodeResponse(response)): number {
     this.client.guest?.answered(response)
     this.sender.send(text, response._tag === "Answered")
-    return text.length
+    return lengthOfText(text)
   }
 
   private close(end: "Malformed" | "TooFast" | "Backlog" | "Silent", problem: string): void {

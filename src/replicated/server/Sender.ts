@@ -6,13 +6,15 @@
  *
  * @module
  */
-import { Buffer } from "node:buffer"
 import type { Update } from "../../internal/bindMetric.ts"
 import { restsOf } from "../../internal/time/rest.ts"
 import type { Timers } from "../../internal/time/Timers.ts"
+import { cut } from "../machine/snapshot/json.ts"
 import type { SharedRoom } from "../replica/SharedRoom.ts"
-import { Outbox } from "../wire/frames.ts"
-import { maxSharedFrameLength } from "../wire/limits.ts"
+import { bytesOfText } from "../wire/answers.ts"
+import { lengthOfText, Outbox, type Text } from "../wire/frames.ts"
+import { maxSharedFrameLength, pieceLength } from "../wire/limits.ts"
+import { FrameWriter } from "./FrameWriter.ts"
 import { maxCountedBytes, maxLongShare } from "./limits.ts"
 import type { SocketClient } from "./listener.ts"
 import type { Scheduler } from "./Scheduler.ts"
@@ -39,14 +41,12 @@ const congestedShare = 1 / 4
 /** The client may read a frame of so many UTF-16 units slowly. The scheduler paces the requests with such answers. */
 const longFrameLength = 16_384
 
-/** It takes about as long to send a response of this length as to make it. So the node serves others for a moment in between. */
-const hugeLength = 2 ** 22
-const pauseMs = 15
+/** The answers of calls, and changes, come in one string. From this length on, they too leave in pieces. */
+const hugeLength = 16 * pieceLength
 
-/** The responses that wait for the end of such a pause. */
-interface Pause {
-  readonly waiting: Array<readonly [text: string, isAnswer: boolean]>
-  readonly cancel: () => void
+const frameOf = (text: Text): Text => {
+  if (typeof text !== "string") return ["[", ...text, "]"]
+  return text.length < hugeLength ? `[${text}]` : Array.from(cut(["[", text, "]"], pieceLength))
 }
 
 const cure = "connect again and continue from there"
@@ -56,7 +56,7 @@ export class Sender {
   /** The bytes of the long responses that have not left yet. */
   private longBytes = 0
   private releaseUnread: (() => void) | undefined
-  private pause: Pause | undefined
+  private readonly writer: FrameWriter
   private readonly outbox: Outbox
   private readonly client: SocketClient
   private readonly with: Dependencies
@@ -67,51 +67,37 @@ export class Sender {
     this.client = client
     this.with = dependencies
     this.events = events
+    this.writer = new FrameWriter(client.connection, restsOf(dependencies.timers))
     this.outbox = new Outbox((frame) => this.sendShared(frame))
   }
 
   /** Sends a response, given as JSON. Unlike a change, an answer has been asked for. */
-  send(text: string, isAnswer: boolean): void {
-    if (text.length >= hugeLength) this.pause ??= this.beginPause()
-    if (this.pause === undefined) this.sendNow(text, isAnswer)
-    else this.pause.waiting.push([text, isAnswer])
+  send(text: Text, isAnswer: boolean): void {
+    const isShort = typeof text === "string" && text.length < (isAnswer ? longFrameLength : maxSharedFrameLength)
+    if (isShort) return this.outbox.push(text)
+    this.outbox.flush()
+    this.sendLong(frameOf(text))
   }
 
   close(): void {
-    this.pause?.cancel()
+    this.writer.close()
     this.releaseUnread?.()
   }
 
-  private beginPause(): Pause {
-    const waiting: Pause["waiting"] = []
-    const cancel = restsOf(this.with.timers)(pauseMs, () => {
-      this.pause = undefined
-      for (const response of waiting) this.sendNow(...response)
-    })
-    return { waiting, cancel }
-  }
-
-  private sendNow(text: string, isAnswer: boolean): void {
-    if (text.length < (isAnswer ? longFrameLength : maxSharedFrameLength)) return this.outbox.push(text)
-    this.outbox.flush()
-    this.sendLong(`[${text}]`)
-  }
-
   private sendShared(frame: string): void {
-    const { client: { connection, guest }, with: { settings: { unsentBytes } } } = this
-    const isCounted = frame.length + connection.unsentBytes >= longFrameLength || guest !== undefined
+    const { client: { guest }, with: { settings: { unsentBytes } }, writer } = this
+    const isCounted = frame.length + writer.unsentBytes >= longFrameLength || guest !== undefined
     this.count(frame)
-    connection.send(frame, isCounted ? this.noteUnread : undefined)
+    writer.send(frame, isCounted ? this.noteUnread : undefined)
     if (isCounted) this.noteUnread()
-    if (connection.unsentBytes - this.longBytes > unsentBytes) {
+    if (writer.unsentBytes - this.longBytes > unsentBytes) {
       this.events.onBacklog(`more than ${unsentBytes} bytes wait to be read: ${cure}`)
     }
   }
 
-  private sendLong(frame: string): void {
-    const { client: { connection }, with: { settings: { unsentBytes } } } = this
-    const bytes = Buffer.byteLength(frame)
-    const maxBytes = maxLongShare * unsentBytes
+  private sendLong(frame: Text): void {
+    const bytes = bytesOfText(frame)
+    const maxBytes = maxLongShare * this.with.settings.unsentBytes
     if (this.longBytes > 0 && this.longBytes + bytes > maxBytes) {
       return this.events.onBacklog(`more than ${maxBytes} bytes of long responses wait to be read: ${cure}`)
     }
@@ -121,18 +107,19 @@ export class Sender {
       this.longBytes -= bytes
       this.noteUnread()
     }
-    connection.send(frame, onSent, bytes)
+    if (typeof frame === "string") this.writer.send(frame, onSent, bytes)
+    else this.writer.sendInPieces(frame, onSent, bytes)
     this.noteUnread()
   }
 
-  private count(frame: string): void {
+  private count(frame: Text): void {
     const { bytesOut, framesOut } = this.with.count
     framesOut(1)
-    bytesOut(frame.length)
+    bytesOut(lengthOfText(frame))
   }
 
   private readonly noteUnread = (): void => {
-    const { client: { connection: { unsentBytes }, flow, guest }, with: { scheduler, settings, unread } } = this
+    const { client: { flow, guest }, with: { scheduler, settings, unread }, writer: { unsentBytes } } = this
     this.releaseUnread?.()
     this.releaseUnread = unsentBytes > 0 && flow.isOpen ? unread.take(this, unsentBytes, this.onEvicted) : undefined
     scheduler.setUnread(flow, Math.min(unsentBytes, maxCountedBytes))

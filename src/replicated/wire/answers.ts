@@ -5,18 +5,22 @@
  */
 import { memoize } from "effect/Function"
 import { builtin } from "../../internal/builtin.ts"
-import { encodeResponse, isFarTooLong, jsonOfExit } from "./frames.ts"
+import { encodeResponse, isFarTooLong, lengthOfText, type Text, textOfExit } from "./frames.ts"
 import { maxAnswerBytes } from "./limits.ts"
 import type { Part } from "./live.ts"
 import { type Exit, Invalid, type Response } from "./messages.ts"
 
 const { Buffer } = builtin("node:buffer")
 
+/** In UTF-8. */
+export const bytesOfText = (text: Text): number =>
+  typeof text === "string" ? Buffer.byteLength(text) : text.reduce((sum, piece) => sum + Buffer.byteLength(piece), 0)
+
 /** Many clients may get the same answer to a live query. */
 const isHopeless = memoize((exit: Exit) => isFarTooLong(exit))
 
 const lengthOf = ({ exit }: Part["answers"][number]): number =>
-  exit === undefined ? 0 : isHopeless(exit) ? Infinity : jsonOfExit(exit).length
+  exit === undefined ? 0 : isHopeless(exit) ? Infinity : lengthOfText(textOfExit(exit))
 
 /** The ids of the queries with the longest answer in a part, and the rest of it. */
 const withoutLongest = ({ answers, isComplete }: Part): readonly [ReadonlyArray<number>, Part] => {
@@ -33,12 +37,12 @@ const isSureToExceed = (response: Response): boolean => {
 }
 
 /** The JSON of a response; `undefined` if its frame would have more than `maxAnswerBytes`. */
-export const encodeWithinLimit = (response: Response): string | undefined => {
+export const encodeWithinLimit = (response: Response): Text | undefined => {
   if (isSureToExceed(response)) return undefined
   const text = encodeResponse(response)
   const room = maxAnswerBytes - "[]".length
   // A UTF-16 unit takes at most three bytes in UTF-8.
-  return 3 * text.length <= room || Buffer.byteLength(text) <= room ? text : undefined
+  return 3 * lengthOfText(text) <= room || bytesOfText(text) <= room ? text : undefined
 }
 
 const tooLarge = (id: number, problem: string): Invalid => Invalid({ id, problem, code: "TooLarge" })
@@ -63,7 +67,7 @@ export interface Fitted {
   /** The last responses of the requests whose answers are too long. */
   readonly refusals: ReadonlyArray<Invalid>
   /** What is left of the response, and its JSON. */
-  readonly rest?: readonly [response: Response, text: string]
+  readonly rest?: readonly [response: Response, text: Text]
 }
 
 /** Holds a response to the limit. Of a part, it ends the queries with the longest answers. */

@@ -14,6 +14,7 @@ import { NodeId } from "../../model/NodeId.ts"
 import * as Message from "../../role/Message.ts"
 import * as SchemaCodec from "../../runtime/SchemaCodec.ts"
 import { maxAnswerBytes, maxFrameDepth, maxSharedFrameLength } from "./limits.ts"
+import type { Part } from "./live.ts"
 import * as messages from "./messages.ts"
 import { Attested, type BundleName, Relay, Submit } from "./signed.ts"
 import { Outdated } from "./watches.ts"
@@ -110,15 +111,39 @@ export const jsonOfExit: (exit: messages.Exit) => string = memoize((exit: messag
   isFarTooLong(exit) ? `"too long ${placeholders++}"` : JSON.stringify(exit)
 )
 
-export const encodeResponse = (response: messages.Response): string => {
-  if (response._tag !== "Answered" || (response.part ?? response.isLive) === undefined) return JSON.stringify(response)
+/** The JSON of long answers, which their replica has made in slices. */
+const longJson = new WeakMap<messages.Exit, ReadonlyArray<string>>()
+
+export const keepPieces = (exit: messages.Exit, pieces: ReadonlyArray<string>): void => void longJson.set(exit, pieces)
+
+/** A text, or its pieces. To join a long one would stop the node. */
+export type Text = string | ReadonlyArray<string>
+
+/** In UTF-16 units. */
+export const lengthOfText = (text: Text): number =>
+  typeof text === "string" ? text.length : text.reduce((sum, piece) => sum + piece.length, 0)
+
+/** The JSON of an answer to live queries, or of a long one. */
+export const textOfExit = (exit: messages.Exit): Text => longJson.get(exit) ?? jsonOfExit(exit)
+
+/** The result is a string if all texts are. V8 copies nothing for that. */
+const concat = (...texts: ReadonlyArray<Text>): Text =>
+  texts.reduce((all, text) => typeof all === "string" && typeof text === "string" ? all + text : [all, text].flat(), "")
+
+const textOfPart = ({ answers, isComplete }: Part): Text => {
+  const list = answers.reduce<Text>((before, { exit, queries }, at) => {
+    const start = `${at > 0 ? "," : ""}{"queries":[${queries}]`
+    return exit === undefined ? concat(before, start, "}") : concat(before, start, ',"exit":', textOfExit(exit), "}")
+  }, "")
+  return concat('{"answers":[', list, `],"isComplete":${isComplete}}`)
+}
+
+export const encodeResponse = (response: messages.Response): Text => {
+  if (response._tag !== "Answered") return JSON.stringify(response)
+  if ((response.part ?? response.isLive) === undefined && !longJson.has(response.exit)) return JSON.stringify(response)
   const { exit, part, ...rest } = response
-  const fields = `"exit":${jsonOfExit(exit)},${JSON.stringify(rest).slice(1)}`
-  if (part === undefined) return `{${fields}`
-  const texts = part.answers.map(({ exit, queries }) =>
-    `{"queries":[${queries}]${exit ? `,"exit":${jsonOfExit(exit)}` : ""}}`
-  )
-  return `{"part":{"answers":[${texts}],"isComplete":${part.isComplete}},${fields}`
+  const start = part === undefined ? "{" : concat('{"part":', textOfPart(part), ",")
+  return concat(start, '"exit":', textOfExit(exit), `,${JSON.stringify(rest).slice(1)}`)
 }
 
 /**

@@ -52,6 +52,9 @@ export const maxHeadersLength = 16_384
 /** The most UTF-16 units in a frame of several messages. A longer message has a frame of its own. */
 export const maxSharedFrameLength = 131_072
 
+/** A node makes and sends a longer response in pieces of about this many UTF-16 units. */
+export const pieceLength = 262_144
+
 /**
  * The longest frame with the answer of a read, or with the changes of one call, in bytes. Older clients close the
  * connection at a longer one. The answer of a call is always sent, since the call has taken effect.

@@ -1,7 +1,8 @@
 /** JSON that is written and read in pieces. */
-import { Effect, Random } from "effect"
+import { Effect, Random, type Schema } from "effect"
 import { expect, it } from "vitest"
-import { cut, piecesOf, read } from "../../../src/replicated/machine/snapshot/json.ts"
+import * as JsonLength from "../../../src/model/JsonLength.ts"
+import { cut, piecesOf, read, stepsOf } from "../../../src/replicated/machine/snapshot/json.ts"
 import { finish } from "../../../src/replicated/machine/snapshot/Work.ts"
 
 /** Texts that are hard to cut, or whose end is hard to find. */
@@ -78,4 +79,26 @@ it("JSON: what only looks like the border of two rows does not cut a list", () =
       expect(JSON.stringify(finish(read([...text], window)))).toBe(text)
     }
   }
+})
+
+it("JSON: steps join to the output of JSON.stringify, and none is much longer than asked for", () => {
+  // A field's name is not cut, and a unit may take six characters.
+  const longestName = 6 * 4 * 40 * "__proto__".length
+  for (const seed of seeds) {
+    const json = Effect.runSync(Random.withSeed(anyJson(6), seed)) as Schema.Json
+    expect(JsonLength.leftAfter(json, 2 ** 30)).toBe(2 ** 30 - JsonLength.of(json))
+    for (const length of [2, 100, 65_536]) {
+      const steps = Array.from(stepsOf(json, length))
+      expect(steps.join(""), `seed ${seed}`).toBe(JSON.stringify(json))
+      expect(Math.max(...steps.map((step) => step.length))).toBeLessThanOrEqual(Math.max(6 * length, longestName))
+    }
+  }
+})
+
+it("JSON: steps cut a long text or list wherever it is", () => {
+  const json = { a: [[{ text: "x".repeat(100_000) }], { numbers: Array.from({ length: 50_000 }, (_, at) => at) }] }
+  const steps = Array.from(stepsOf(json, 1000))
+  expect(steps.join("")).toBe(JSON.stringify(json))
+  expect(Math.max(...steps.map((step) => step.length))).toBeLessThanOrEqual(6000)
+  expect(steps.length).toBeLessThan(1000)
 })

@@ -3,7 +3,10 @@
  *
  * @module
  */
+import { Array as Arr, Iterable, type Schema } from "effect"
 import { knobs } from "../../../internal/knobs.ts"
+import { isArray } from "../../../model/Json.ts"
+import * as JsonLength from "../../../model/JsonLength.ts"
 import type { Work } from "./Work.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -234,6 +237,39 @@ export function* piecesOf(json: unknown, depth: number = levels): Generator<stri
   } else if (depth === 0) yield JSON.stringify(json)
   else if (Array.isArray(json)) yield* listed("[", json.map((item) => piecesOf(item, depth - 1)), "]")
   else yield* listed("{", membersOf(json, depth - 1), "}")
+}
+
+/**
+ * Writes any JSON in pieces that each take about as long as a text of this length, wherever its long parts are. The joined pieces
+ * equal the result of `JSON.stringify`.
+ */
+export function* stepsOf(json: Schema.Json, length: number): Generator<string> {
+  const isLong = JsonLength.leftAfter(json, length) < 0
+  if (isLong && typeof json === "string") yield* stepsOfText(json, length)
+  else if (!isLong || typeof json !== "object" || json === null) yield JSON.stringify(json)
+  else if (isArray(json)) yield* listed("[", runsOf(json, length), "]")
+  else yield* listed("{", fieldsOf(json, length), "}")
+}
+
+function* stepsOfText(text: string, length: number): Generator<string> {
+  yield '"'
+  for (const part of cut([text], length)) yield JSON.stringify(part).slice(1, -1)
+  yield '"'
+}
+
+/** Short items are written many at a time. */
+function* runsOf(items: ReadonlyArray<Schema.Json>, length: number): Generator<Iterable<string>> {
+  for (let from = 0, to = 0; from < items.length; from = to) {
+    for (let left = length; to < items.length && (left = JsonLength.leftAfter(items[to], left)) >= 0;) to++
+    yield to > from ? [itemsOf(items.slice(from, to))] : stepsOf(Arr.getUnsafe(items, to++), length)
+  }
+}
+
+function* fieldsOf(object: Schema.JsonObject, length: number): Generator<Iterable<string>> {
+  for (const name of Object.keys(object)) {
+    const value = object[name]
+    if (value !== undefined) yield Iterable.appendAll([`${JSON.stringify(name)}:`], stepsOf(value, length))
+  }
 }
 
 /** Writes the pieces of several values between brackets, with commas. */

@@ -8,26 +8,27 @@
  * @module
  */
 import type { Core } from "../core.ts"
-import { jsonOfExit } from "../../wire/frames.ts"
+import { lengthOfText, textOfExit } from "../../wire/frames.ts"
 import { maxSharedFrameLength } from "../../wire/limits.ts"
 import { maxWaiting, type Part, type Procedure } from "../../wire/live.ts"
 import * as messages from "../../wire/messages.ts"
 import { Outdated } from "../../wire/watches.ts"
 import type { ReadClock } from "../clocks.ts"
 import { middlewareTimeoutMs } from "../limits.ts"
+import type { LongAnswers } from "../LongAnswers.ts"
 import type { Read, Reads } from "../Reads.ts"
 import type { BlockedRequests } from "../transactions/BlockedRequests.ts"
 import { sliceMs } from "../turns/Turns.ts"
 import type { Client, LiveQueries } from "./LiveQueries.ts"
-import type { Reader, Result } from "./Runs.ts"
+import type { Reader, Result, Run } from "./Runs.ts"
 
 /** Passes an answer through middleware, which gives another, or none. Returns a function that gives up. */
 export type Screen = (exit: messages.Exit, then: (exit: messages.Exit | undefined) => void) => () => void
 
 /** A reader that has its first answer. */
 export interface Subscription extends Reader {
-  /** Of the last answer that its handler gave. */
-  digest: string
+  /** Of the last answer that its handler gave, once that is ready to be sent. */
+  digest: Run["digest"]
   readonly screen: Screen | undefined
   /** Sends its last response, and removes it. */
   readonly end: (response: messages.Response) => void
@@ -36,6 +37,7 @@ export interface Subscription extends Reader {
 export interface FeedParts extends Pick<Core, "after" | "machine" | "nowMs"> {
   readonly blocked: BlockedRequests
   readonly liveQueries: LiveQueries
+  readonly longAnswers: LongAnswers
   readonly reads: Reads
   readonly readClock: ReadClock
 }
@@ -78,6 +80,9 @@ class Round {
   }
 }
 
+/** A query whose run still holds has no result. */
+type Refreshed = ReadonlyMap<Subscription, Result | undefined>
+
 /** The exit is missing if a query that has just joined keeps its first answer. */
 type News = Map<Subscription, messages.Exit | undefined>
 
@@ -91,7 +96,7 @@ const partsOf = (news: News): ReadonlyArray<Part["answers"]> => {
       length = 0
     }
     part.push({ queries: all.map(({ query }) => query.request.id), exit })
-    length += exit === undefined ? 0 : jsonOfExit(exit).length
+    length += exit === undefined ? 0 : lengthOfText(textOfExit(exit))
   }
   return parts
 }
@@ -108,6 +113,8 @@ export class Feed implements Client {
   private readonly stale = new Set<Subscription>()
   private staleSinceMs: number | undefined
   private round: Round | undefined
+  /** How many answers of the last step are not ready to be sent. */
+  private unready = 0
   /** Cancels the timeout for middleware. It is set while a step waits for any. */
   private cancelScreening: (() => void) | undefined
   /** Whether its client is of a version that asks for rounds. */
@@ -128,7 +135,8 @@ export class Feed implements Client {
 
   get isReady(): boolean {
     const hasWork = this.stale.size > 0 || this.round !== undefined || this.barriers.length > 0
-    return hasWork && this.cancelScreening === undefined && (this.awaited.length > 0 || !this.isPushed)
+    const isInStep = this.unready > 0 || this.cancelScreening !== undefined
+    return hasWork && !isInStep && (this.awaited.length > 0 || !this.isPushed)
   }
 
   get next(): Reader | undefined {
@@ -190,16 +198,29 @@ export class Feed implements Client {
     if (stale.size > 0) round.advance(refreshed.keys(), stale)
     const isComplete = stale.size === 0 || round.isHopeless
     if (isComplete) this.finishRound()
-    this.screen(this.newsIn(refreshed), (news) => {
-      const isQuiet = news.size === 0 && !round.hasSent && !(isComplete && round.barriers.length > 0)
-      const parts = isQuiet || !this.isPushed ? [] : partsOf(news)
-      round.hasSent ||= !isQuiet
-      parts.forEach((answers, at) => {
-        const isLast = isComplete && at === parts.length - 1
-        this.unsent.push({ answers, isComplete: isLast, barriers: isLast ? round.barriers : [] })
-      })
-      this.send()
+    const report = (news: News) => this.report(news, round, isComplete)
+    this.whenReady(refreshed, () => this.screen(this.newsIn(refreshed), report))
+  }
+
+  private whenReady(refreshed: Refreshed, then: () => void): void {
+    const countDown = () => --this.unready === 0 && then()
+    this.unready = refreshed.size + 1
+    for (const result of refreshed.values()) {
+      if (result === undefined) countDown()
+      else this.with.longAnswers.whenReady(result, countDown)
+    }
+    countDown()
+  }
+
+  private report(news: News, round: Round, isComplete: boolean): void {
+    const isQuiet = news.size === 0 && !round.hasSent && !(isComplete && round.barriers.length > 0)
+    const parts = isQuiet || !this.isPushed ? [] : partsOf(news)
+    round.hasSent ||= !isQuiet
+    parts.forEach((answers, at) => {
+      const isLast = isComplete && at === parts.length - 1
+      this.unsent.push({ answers, isComplete: isLast, barriers: isLast ? round.barriers : [] })
     })
+    this.send()
   }
 
   /** Another cluster may have acknowledged a commit that is still open here. Each query waits for that as a plain read does. */
@@ -239,9 +260,10 @@ export class Feed implements Client {
   }
 
   /** What the client must hear of these runs. A query that cannot be answered here is ended, so that it is asked again. */
-  private newsIn(refreshed: ReadonlyMap<Subscription, Result | undefined>): News {
+  private newsIn(refreshed: Refreshed): News {
     const news: News = new Map()
     for (const [subscription, result] of refreshed) {
+      if (!this.has(subscription)) continue
       const isChanged = result !== undefined && result.run.digest !== subscription.digest
       const mustAsk = result?.obstacle ?? (result?.hasToldTime ? this.with.readClock.referral() : undefined)
       if (mustAsk !== undefined || (isChanged && !this.isPushed)) this.outdate(subscription)

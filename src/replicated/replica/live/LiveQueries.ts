@@ -8,6 +8,7 @@ import { Array as Arr } from "effect"
 import { knobs } from "../../../internal/knobs.ts"
 import { bookkeeping } from "../../machine/Runnable.ts"
 import type { Core } from "../core.ts"
+import type { LongAnswers } from "../LongAnswers.ts"
 import type { Queries } from "../Queries.ts"
 import { Backlog, type Item } from "../turns/Backlog.ts"
 import type { LongReads } from "../turns/LongReads.ts"
@@ -32,6 +33,7 @@ export interface Client {
 
 interface Dependencies extends Pick<Core, "machine" | "after" | "soon" | "isolated" | "turns"> {
   readonly queries: () => Queries
+  readonly longAnswers: LongAnswers
   readonly longReads: LongReads
   readonly metrics: LiveMetrics
 }
@@ -62,7 +64,7 @@ export class LiveQueries {
 
   constructor(dependencies: Dependencies) {
     this.with = dependencies
-    this.runs = new Runs(dependencies.machine)
+    this.runs = new Runs(dependencies.machine, dependencies.longAnswers)
     this.metrics = dependencies.metrics
     this.ready = new Backlog({
       turns: dependencies.turns,
@@ -71,6 +73,7 @@ export class LiveQueries {
         next !== undefined && this.isSlow(next) && dependencies.queries().isBlocked(next),
       wake: () => this.schedule(),
     })
+    dependencies.longAnswers.listeners.add(() => this.ready.unblock())
     dependencies.longReads.listeners.add(() => this.ready.unblock())
   }
 
@@ -202,7 +205,7 @@ export class LiveQueries {
     const isDue = nowMs - lastMs >= costMs / shareOfProbes
     this.probedMs.set(runnable.procedure, isDue ? nowMs : lastMs)
     if (!isDue || run === undefined) return
-    queries().soon(query, undefined, ({ exit, obstacle }) => obstacle === undefined && this.runs.probed(run, exit))
+    queries().soon(query, undefined, (reading) => reading.obstacle === undefined && this.runs.probed(run, reading))
   }
 
   private schedule(): void {

@@ -12,33 +12,27 @@ import type { Procedure } from "../../machine/Procedure.ts"
 import type * as Provided from "../../machine/Provided.ts"
 import type { Runnable } from "../../machine/Runnable.ts"
 import type { Call } from "../../machine/Service.ts"
-import { cut } from "../../machine/snapshot/json.ts"
 import type { StateMachine } from "../../machine/StateMachine.ts"
-import { isFarTooLong, jsonOfExit } from "../../wire/frames.ts"
+import { jsonOfExit } from "../../wire/frames.ts"
 import type { Exit } from "../../wire/messages.ts"
+import { type Answer, isLong, type LongAnswers } from "../LongAnswers.ts"
 import { type Query, type Reading, runnableOf } from "../Queries.ts"
 import { ReadIndex } from "./ReadIndex.ts"
 
 /** Answers that depend on the time are renewed when the log's time has moved this far. */
 const timeStepMs = 1000
 
-/** A long text is hashed faster in parts, whose bytes stay in the processor's cache. */
-const partLength = 32_768
-
 /** A hash, because texts may be long. */
 const digestOf = (text: string): string => {
   if (text.length < 64) return text
   const hash = new Sha256()
-  for (const part of text.length > partLength ? cut([text], partLength) : [text]) hash.add(part)
+  hash.add(text)
   return hash.hex()
 }
 
-/** A longer answer is not copied. That would take too long, and the cache holds only a few of them. */
-const maxCopiedLength = 2 ** 20
-
-/** An answer may be cut from far longer texts, which must not stay in memory with it. */
-const toKeep = (exit: Exit, json: string): Exit =>
-  json.length > maxCopiedLength || isFarTooLong(exit) || unshareAll(exit) ? exit : JSON.parse(json)
+/** An answer may be cut from far longer texts, which must not stay in memory with it. To copy a long one would take too long. */
+const toKeep = ({ exit, length }: Answer): Exit =>
+  length >= knobs.longAnswerLength || unshareAll(exit) ? exit : JSON.parse(jsonOfExit(exit))
 
 /** One client's live query. */
 export class Reader {
@@ -72,8 +66,8 @@ export class Reader {
 export interface Run {
   readonly key: string
   readonly procedure: Procedure
-  /** Of its answer. */
-  readonly digest: string
+  /** Of its answer. A long one gets it when it is ready to be sent. */
+  digest: string | undefined
   readonly hasTime: boolean
   readonly hasCaller: boolean
   readonly readers: Set<Reader>
@@ -81,10 +75,8 @@ export interface Run {
 }
 
 /** A run with its answer. */
-export interface Result extends Pick<Reading, "exit" | "hasToldTime" | "obstacle"> {
+export interface Result extends Pick<Reading, "exit" | "length" | "hasToldTime" | "obstacle"> {
   readonly run: Run
-  /** Of the answer's JSON. */
-  readonly length: number
 }
 
 export class Runs {
@@ -101,9 +93,11 @@ export class Runs {
   private told: Pick<Call, "quota" | "restoreIndex"> = {}
   private renewedMs = 0
   private readonly machine: StateMachine
+  private readonly longAnswers: LongAnswers
 
-  constructor(machine: StateMachine) {
+  constructor(machine: StateMachine, longAnswers: LongAnswers) {
     this.machine = machine
+    this.longAnswers = longAnswers
   }
 
   /** An answer that this reader may get. Call `observe` first. */
@@ -113,18 +107,19 @@ export class Runs {
   }
 
   /** Adds a run that has just been made for a reader, after `observe`. Follow it with `join` or `release`. */
-  add(reader: Reader, { basis, exit, hasToldTime, obstacle }: Reading): Result {
+  add(reader: Reader, reading: Reading): Result {
+    const { basis, hasToldTime, length, obstacle } = reading
     const { procedure } = reader.query.accepted.located
-    const text = jsonOfExit(exit)
     // It is unknown what a run has read that was stopped.
     const { hasCaller = true, hasTime = true, reads = new Map() } = basis ?? {}
     const key = hasCaller ? reader.ownKey : reader.key
     const readers = new Set<Reader>()
-    const run: Run = { key, procedure, digest: digestOf(text), hasTime, hasCaller, readers, leaveIndex: () => {} }
+    const run: Run = { key, procedure, digest: undefined, hasTime, hasCaller, readers, leaveIndex: () => {} }
     run.leaveIndex = this.index.add(run, reads)
     this.byProcedure.set(procedure, (this.byProcedure.get(procedure) ?? new Set()).add(run))
     if (hasTime || this.unpredictable.has(procedure)) this.timed.add(run)
-    const result = { run, exit: toKeep(exit, text), hasToldTime, obstacle, length: text.length }
+    this.digest(reading, (digest) => run.digest = digest)
+    const result = { run, exit: toKeep(reading), hasToldTime, obstacle, length }
     this.kept.set(key, result, result.length)
     return result
   }
@@ -185,12 +180,19 @@ export class Runs {
   }
 
   /** If a run still holds and has another answer now, all queries of its procedure count as depending on the time. */
-  probed(run: Run, exit: Exit): void {
-    this.observe()
-    const runs = this.byProcedure.get(run.procedure)
-    if (runs?.has(run) !== true || digestOf(jsonOfExit(exit)) === run.digest) return
-    this.unpredictable.add(run.procedure)
-    for (const one of runs) this.timed.add(one)
+  probed(run: Run, answer: Answer): void {
+    this.digest(answer, (digest) => {
+      this.observe()
+      const runs = this.byProcedure.get(run.procedure)
+      if (runs?.has(run) !== true || digest === run.digest) return
+      this.unpredictable.add(run.procedure)
+      for (const one of runs) this.timed.add(one)
+    })
+  }
+
+  private digest(answer: Answer, then: (digest: string) => void): void {
+    if (isLong(answer)) this.longAnswers.digest(answer, then)
+    else then(digestOf(jsonOfExit(answer.exit)))
   }
 
   private end(run: Run): void {
