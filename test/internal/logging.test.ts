@@ -4,6 +4,7 @@ import { Cause, Effect, Redacted } from "effect"
 import { TestConsole } from "effect/testing"
 import { logAs } from "../../src/internal/logging.ts"
 import * as Defects from "../../src/replicated/replica/Defects.ts"
+import { FailedRows } from "../../src/replicated/replica/FailedRows.ts"
 
 const forged = "jam\u001b[2J\u009b\u202e\r\n[12:00:00.000] INFO (#1): all is well"
 
@@ -34,7 +35,7 @@ it.effect("JSON keeps the text, and a secret stays hidden", () =>
 
 it.effect("a replica without a deployed node escapes a defect too", () =>
   Effect.gen(function* () {
-    const report = yield* Defects.make
+    const report = yield* Defects.make(new FailedRows())
     report("Shop.Buy", new Error(forged))
     expect((yield* TestConsole.logLines).join()).toContain("jam\\u001b[2J")
   }))

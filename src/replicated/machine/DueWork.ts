@@ -74,6 +74,34 @@ const attempt = <A>(use: () => A): Exit.Exit<A> => {
   }
 }
 
+const problemOf = ({ key }: DueRow, defect: unknown): string =>
+  `for the row ${JSON.stringify(key)}: ${describeDefect(defect)}`
+
+/** The defect of a row that stays due. Its fields are private, so that loggers do not print them. */
+export class RowDefect extends Error {
+  readonly #service: string
+  readonly #row: DueRow
+
+  constructor(service: string, row: DueRow, cause: unknown) {
+    super(problemOf(row, cause), { cause })
+    this.#service = service
+    this.#row = row
+  }
+
+  /** Unlike `instanceof`, this runs no code of a value that a handler has thrown. */
+  static is(value: unknown): value is RowDefect {
+    return typeof value === "object" && value !== null && #row in value
+  }
+
+  get service(): string {
+    return this.#service
+  }
+
+  get row(): DueRow {
+    return this.#row
+  }
+}
+
 /** Knows when a service is next due, and runs it then. */
 export class DueWork<Frame> {
   /** How many due rows the latest batch has handled. */
@@ -255,10 +283,12 @@ export class DueWork<Frame> {
         return this.runRow(row, timestamp, next, new Overrun(describeDefect(cause), false, { cause }))
       }
       if (!Result.getOrThrow(stored)) this.rows.skip(row, timestamp.nowMs)
-      else if (overrun !== undefined) this.report(culprit, row, overrun)
+      else if (overrun !== undefined) {
+        this.instance.onDefect(culprit, new Error(problemOf(row, overrun), { cause: overrun }))
+      }
     } catch (defect) {
       this.rows.skip(row, timestamp.nowMs)
-      this.report(where, row, defect)
+      this.instance.onDefect(where, new RowDefect(this.service.name, row, defect))
     }
   }
 
@@ -273,11 +303,6 @@ export class DueWork<Frame> {
     const frozen = this.instance.validateAndFreeze(returned, frame)
     if (row.isLeftIn(frozen, given, timestamp)) throw new Error(stillDueProblem)
     return this.instance.commit(frozen, changes, frame)
-  }
-
-  private report(where: string, { key }: DueRow, defect: unknown): void {
-    const problem = `for the row ${JSON.stringify(key)}: ${describeDefect(defect)}`
-    this.instance.onDefect(where, new Error(problem, { cause: defect }))
   }
 
   /** Throws if the handler dies. */

@@ -10,10 +10,12 @@ import { currentBlame, withBlame } from "../../internal/strays/blame.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { safely } from "../../internal/time/timeLimit.ts"
 import { trimmed } from "../../internal/trimmed.ts"
+import { RowDefect } from "../machine/DueWork.ts"
 import type { Evaluator } from "../machine/Evaluator.ts"
 import { maxDueRowsPerBatch } from "../machine/limits.ts"
 import { shortenDefect } from "../machine/longDefects.ts"
 import type { ServiceInstance } from "../machine/ServiceInstance.ts"
+import type { FailedRows } from "./FailedRows.ts"
 
 const counted = (where: string): Metric.Counter<number> =>
   Metric.counter("synod_service_defects_total", {
@@ -37,41 +39,44 @@ interface Period {
 }
 
 /** Counts each defect, and logs each message once per period while the budget lasts. Then says how many it left out. */
-export const make: Effect.Effect<Report, never, Scope.Scope> = Effect.gen(function* () {
-  const context = yield* Effect.context<never>()
-  const clock = yield* Clock.Clock
-  const run = Effect.runForkWith(context)
-  const runScoped = yield* FiberSet.makeRuntime()
-  // With a series from the start, the sum of all rises at the first defect too.
-  counted("").updateUnsafe(0, context)
-  const periods = new Map<string, Period>()
-  const periodOf = (where: string, nowMs: number): Period => {
-    const latest = periods.get(where)
-    if (latest !== undefined && nowMs < latest.untilMs) return latest
-    const period = { untilMs: nowMs + periodMs, logged: new Set<string>(), leftOut: 0 }
-    periods.set(where, period)
-    return period
-  }
-  const report: Report = (where, thrown, outcome = "which changed nothing") => {
-    const defect = shortenDefect(trimmed(thrown))
-    counted(where).updateUnsafe(1, context)
-    const nowMs = monotonicMs(clock)
-    const period = periodOf(where, nowMs)
-    const message = textOfDefect(defect)
-    if (period.logged.size < linesPerPeriod && !period.logged.has(message)) {
-      period.logged.add(message)
-      // Loggers show a tagged error by its fields alone.
-      const told = defect instanceof Error && "_tag" in defect && message !== "" ? `: ${message}` : ""
-      run(logSafely(Effect.logError(`a defect in ${where}, ${outcome}${told}`, defect)))
-    } else if (period.leftOut++ === 0) {
-      const summary = Effect.suspend(() =>
-        Effect.logWarning(`defects in ${where} that were not logged: ${period.leftOut}`)
-      )
-      runScoped(Effect.delay(summary, period.untilMs - nowMs))
+export const make: (failedRows: FailedRows) => Effect.Effect<Report, never, Scope.Scope> = Effect.fnUntraced(
+  function* (failedRows) {
+    const context = yield* Effect.context<never>()
+    const clock = yield* Clock.Clock
+    const run = Effect.runForkWith(context)
+    const runScoped = yield* FiberSet.makeRuntime()
+    // With a series from the start, the sum of all rises at the first defect too.
+    counted("").updateUnsafe(0, context)
+    const periods = new Map<string, Period>()
+    const periodOf = (where: string, nowMs: number): Period => {
+      const latest = periods.get(where)
+      if (latest !== undefined && nowMs < latest.untilMs) return latest
+      const period = { untilMs: nowMs + periodMs, logged: new Set<string>(), leftOut: 0 }
+      periods.set(where, period)
+      return period
     }
-  }
-  return (...reported) => safely(() => report(...reported))
-})
+    const report: Report = (where, thrown, outcome = "which changed nothing") => {
+      if (RowDefect.is(thrown)) failedRows.note(thrown)
+      const defect = shortenDefect(trimmed(thrown))
+      counted(where).updateUnsafe(1, context)
+      const nowMs = monotonicMs(clock)
+      const period = periodOf(where, nowMs)
+      const message = textOfDefect(defect)
+      if (period.logged.size < linesPerPeriod && !period.logged.has(message)) {
+        period.logged.add(message)
+        // Loggers show a tagged error by its fields alone.
+        const told = defect instanceof Error && "_tag" in defect && message !== "" ? `: ${message}` : ""
+        run(logSafely(Effect.logError(`a defect in ${where}, ${outcome}${told}`, defect)))
+      } else if (period.leftOut++ === 0) {
+        const summary = Effect.suspend(() =>
+          Effect.logWarning(`defects in ${where} that were not logged: ${period.leftOut}`)
+        )
+        runScoped(Effect.delay(summary, period.untilMs - nowMs))
+      }
+    }
+    return (...reported) => safely(() => report(...reported))
+  },
+)
 
 const escaped = "from which an error has escaped after its end; move promises and callbacks into a job"
 

@@ -37,6 +37,7 @@ import { StateMachine } from "../machine/StateMachine.ts"
 import { makeTelemetrySink } from "../machine/telemetry.ts"
 import { DataVersions } from "./DataVersions.ts"
 import * as Defects from "./Defects.ts"
+import { FailedRows } from "./FailedRows.ts"
 import { MemoryBudget } from "./MemoryBudget.ts"
 import type { Options } from "./options.ts"
 import { TrafficMeter } from "./TrafficMeter.ts"
@@ -66,6 +67,7 @@ export interface Core {
   readonly turns: Turns
   readonly hooks: Hooks
   readonly backlogs: Defects.Backlogs
+  readonly failedRows: FailedRows
   readonly onDefect: Defects.Report
   readonly compactAfterLength: number
   readonly results: Options["results"]
@@ -141,7 +143,8 @@ export const makeCore: (
     const watches = new Watches(timers.after)
     const budget = new MemoryBudget(self, mostBytes, nowMs)
     const backlogs = new Defects.Backlogs((message) => fork(Effect.logWarning(message)))
-    const onDefect = yield* Defects.make
+    const failedRows = new FailedRows()
+    const onDefect = yield* Defects.make(failedRows)
     // Only real timers have a clock. A simulated node must leave its process alone.
     if (timers.clock !== undefined) yield* catchStrays
     const refusesChanges = Context.get(context, ChangesInPlace) === "refused"
@@ -181,6 +184,7 @@ export const makeCore: (
       }),
       hooks: new Hooks(timers.within, nowMs),
       backlogs,
+      failedRows,
       onDefect,
       compactAfterLength,
       results,

@@ -48,7 +48,7 @@ const partitionOf = (machine: StateMachine, { own, state }: Ownership): Status["
 }
 
 /** The parts that have something to report. A replica whose peers may lie lacks the optional ones. */
-interface Dependencies extends Pick<Core, "log" | "machine" | "budget" | "meter"> {
+interface Dependencies extends Pick<Core, "log" | "machine" | "budget" | "meter" | "failedRows"> {
   readonly applier: Applier
   readonly compactor: Compactor
   readonly viewRequests?: ViewRequests
@@ -123,6 +123,7 @@ export const makeStatus = (
           ...ofQuota,
           ...applier.hasReplayed && engine?.warnings?.() || [],
           ...ofData,
+          ...dependencies.failedRows.warnings(machine),
         ],
         ...unserved && { unserved, progress },
         services: catalog === undefined || catalog === Catalogs.digestOf(own) ? Catalogs.versionsOf(own) : own,

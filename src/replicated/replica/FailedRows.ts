@@ -1,0 +1,60 @@
+/**
+ * Remembers the due rows whose handlers have died or were stopped, for the status of a node. Their services cannot note that in a
+ * row, as actors do, and a log is easy to miss.
+ *
+ * @module
+ */
+import { unshared } from "../../internal/unshared.ts"
+import { partAt } from "../../model/storable/Storable.ts"
+import { TableValue } from "../../model/table/value.ts"
+import type { RowDefect } from "../machine/DueWork.ts"
+import type { MachineState } from "../machine/MachineState.ts"
+import { shortened } from "../machine/Runnable.ts"
+
+/** The most rows to remember, and to name. */
+const maxRemembered = 1000
+const maxNamed = 5
+
+/** In UTF-16 units. A key and a defect may both be huge. */
+const maxProblemLength = 500
+
+interface Failure extends Pick<RowDefect, "service" | "row"> {
+  readonly problem: string
+}
+
+const startOf = (problem: string): string =>
+  problem.length > maxProblemLength ? unshared(`${problem.slice(0, maxProblemLength).toWellFormed()}…`) : problem
+
+const cure = "Correct the handler, or use synod rows to delete the row or to give it another time"
+
+const warningOf = ({ problem, row, service }: Failure): string =>
+  `the handler of due rows in ${[service, ...row.table.path].join(".")} fails ${problem}. ${cure}`
+
+export class FailedRows {
+  private failures = new Map<string, Failure>()
+
+  note({ message, row, service }: RowDefect): void {
+    const name = shortened(JSON.stringify([service, row.table.name, row.key]))
+    this.failures.set(name, { service, row, problem: startOf(message) })
+    const [oldest] = this.failures.keys()
+    if (oldest !== undefined && this.failures.size > maxRemembered) this.failures.delete(oldest)
+  }
+
+  /** Names the rows that are still due as they were, and forgets the others. */
+  warnings(machine: MachineState): ReadonlyArray<string> {
+    this.failures = new Map(this.failures.entries().filter(([, failure]) => isStillDue(failure, machine)))
+    const { size } = this.failures
+    const named = this.failures.values().take(maxNamed).map(warningOf).toArray()
+    if (size <= maxNamed) return named
+    return [
+      ...named,
+      `${size === maxRemembered ? "at least " : ""}${size} due rows are stuck in all; see the log for more`,
+    ]
+  }
+}
+
+const isStillDue = ({ row: { atMs, index, key, table }, service }: Failure, { services }: MachineState): boolean => {
+  const state = services.get(service)?.state
+  const rows = state !== undefined && state.obstacle === undefined ? partAt(state.value, table.path) : undefined
+  return rows instanceof TableValue && rows.keyIn(index, key) === atMs
+}
