@@ -104,6 +104,20 @@ export const assemble: (
   return parts
 })
 
+const commonServicesOf = ({ core, options: { host, services }, viewRequests }: Prepared): CommonServices =>
+  new CommonServices({
+    ...core,
+    own: Catalogs.of(services),
+    digests: host === undefined ? new Map() : host.catalogs,
+    view: () => host && viewRequests.view,
+  })
+
+/** Older rules know no quota. */
+const limitsByRules = ({ limits, options: { host } }: Base): (rules: number) => Limits => {
+  const withQuota = host === undefined ? limits : { ...limits, quota: host.quota }
+  return (rules) => rules < ClusterVersion.withQuota ? limits : withQuota
+}
+
 /** The parts of a replica. */
 export class Parts {
   // What it knows of its cluster: the leader, the members, the id, and the versions that all nodes run.
@@ -152,9 +166,9 @@ export class Parts {
   protected readonly options: Options
 
   constructor(prepared: Prepared) {
-    const { checkpoints, clock, core, limits, liveQueries, longReads, options, setAlarm, viewRequests } = prepared
+    const { checkpoints, clock, core, liveQueries, longReads, options, setAlarm, viewRequests } = prepared
     const { fork, hostClock, log, machine, origin, self, soon, timers } = this.core = core
-    const { clusters, host, others = Effect.succeed([]), services } = this.options = options
+    const { clusters, host, others = Effect.succeed([]) } = this.options = options
     const installedEnd = () => this.applier.end
     const tick = () => this.queue.tick()
 
@@ -162,21 +176,14 @@ export class Parts {
     this.viewRequests = viewRequests
     const identification = this.identification = new Identification(host, machine)
     const rules = this.rules = new CommonRules(host, machine, options, log.allPropose)
-    const commonServices = this.commonServices = new CommonServices({
-      ...core,
-      own: Catalogs.of(services),
-      digests: host === undefined ? new Map() : host.catalogs,
-      view: () => host && viewRequests.view,
-    })
+    const commonServices = this.commonServices = commonServicesOf(prepared)
 
-    const withQuota = host === undefined ? limits : { ...limits, quota: host.quota }
     this.clock = clock
-    const limitsUnder = (rules: number) => rules < ClusterVersion.withQuota ? limits : withQuota
     const queue = this.queue = new RequestQueue({
       ...core,
       clock,
       identification,
-      limits: limitsUnder,
+      limits: limitsByRules(prepared),
       awaitsRows: (entry) => this.leader.awaitsRows(entry),
       onTurn: this.onTurn,
     })
