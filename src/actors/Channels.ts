@@ -7,11 +7,11 @@
  * @module
  */
 import { Array as Arr, Iterable, Option, Schema } from "effect"
+import { cut } from "../internal/cut.ts"
 import { violated } from "../internal/invariant.ts"
 import { knobs } from "../internal/knobs.ts"
 import { buckets, contains, type Range } from "../model/Partition.ts"
 import * as Table from "../model/Table.ts"
-import { cut } from "../replicated/machine/snapshot/json.ts"
 import {
   type Channel,
   type Correction,

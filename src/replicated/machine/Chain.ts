@@ -9,6 +9,7 @@
  */
 import { Option, Predicate, Schema } from "effect"
 import { compiled } from "../../internal/compiled.ts"
+import { cut } from "../../internal/cut.ts"
 import { violated } from "../../internal/invariant.ts"
 import { once } from "../../internal/memoize.ts"
 import * as JsonLength from "../../model/JsonLength.ts"
@@ -16,7 +17,7 @@ import { carrying } from "../../model/JsonText.ts"
 import type { Head } from "./Batch.ts"
 import * as ClusterVersion from "./ClusterVersion.ts"
 import { Compact, type Texts } from "./compactJson.ts"
-import { cut, piecesOf } from "./snapshot/json.ts"
+import { piecesOf } from "./snapshot/json.ts"
 import { refuseLaterRules } from "./UnsupportedEntry.ts"
 import { LongRun, WriteSet } from "./WriteSet.ts"
 

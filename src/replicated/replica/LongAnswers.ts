@@ -3,9 +3,10 @@
  *
  * @module
  */
+import { cut } from "../../internal/cut.ts"
 import { Sha256 } from "../../internal/hashes.ts"
 import { knobs } from "../../internal/knobs.ts"
-import { cut, stepsOf } from "../machine/snapshot/json.ts"
+import { stepsOf } from "../machine/snapshot/json.ts"
 import { advance, finish, type Work } from "../machine/snapshot/Work.ts"
 import { isFarTooLong, keepPieces } from "../wire/frames.ts"
 import { maxAnswerBytes, pieceLength } from "../wire/limits.ts"

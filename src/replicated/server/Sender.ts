@@ -7,9 +7,9 @@
  * @module
  */
 import type { Update } from "../../internal/bindMetric.ts"
+import { cut } from "../../internal/cut.ts"
 import { restsOf } from "../../internal/time/rest.ts"
 import type { Timers } from "../../internal/time/Timers.ts"
-import { cut } from "../machine/snapshot/json.ts"
 import type { SharedRoom } from "../replica/SharedRoom.ts"
 import { bytesOfText } from "../wire/answers.ts"
 import { lengthOfText, Outbox, type Text } from "../wire/frames.ts"

@@ -5,13 +5,13 @@
  * @module
  */
 import { Effect, Schedule, Stream } from "effect"
+import { cut } from "../../internal/cut.ts"
 import { knobs } from "../../internal/knobs.ts"
 import { messageOf } from "../../internal/messageOf.ts"
 import { longRest, rest } from "../../internal/time/rest.ts"
 import { ownerOf } from "../../model/Partition.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import type { Transfer } from "../../replicated/machine/partitions/Transfer.ts"
-import { cut } from "../../replicated/machine/snapshot/json.ts"
 import type { Split } from "../../replicated/wire/partitions.ts"
 import { PartitionRefused, Partitions } from "../../services/partitions/contract.ts"
 import { abortSlowTransactions } from "../../services/partitions/transactions.ts"

@@ -1,8 +1,9 @@
 /** JSON that is written and read in pieces. */
 import { Effect, Random, type Schema } from "effect"
 import { expect, it } from "vitest"
+import { cut } from "../../../src/internal/cut.ts"
 import * as JsonLength from "../../../src/model/JsonLength.ts"
-import { cut, piecesOf, read, stepsOf } from "../../../src/replicated/machine/snapshot/json.ts"
+import { piecesOf, read, stepsOf } from "../../../src/replicated/machine/snapshot/json.ts"
 import { finish } from "../../../src/replicated/machine/snapshot/Work.ts"
 
 /** Texts that are hard to cut, or whose end is hard to find. */

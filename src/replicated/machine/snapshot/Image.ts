@@ -7,6 +7,7 @@
  * @module
  */
 import { Cause, Exit, Option, Schema } from "effect"
+import { cut } from "../../../internal/cut.ts"
 import { Sha256 } from "../../../internal/hashes.ts"
 import { knobs } from "../../../internal/knobs.ts"
 import { messageOf } from "../../../internal/messageOf.ts"
@@ -21,7 +22,7 @@ import { StoreImage } from "../rows/StoredTables.ts"
 import { RecordImage } from "../ServiceRecord.ts"
 import { SessionImage } from "../Sessions.ts"
 import { TransactionsImage } from "../transactions/TransactionRecords.ts"
-import { cut, LazyJson, listed, piecesOf, read } from "./json.ts"
+import { LazyJson, listed, piecesOf, read } from "./json.ts"
 import { finish, type Work } from "./Work.ts"
 
 /** The contents of a snapshot: the whole state machine. */
