@@ -302,3 +302,21 @@ it.effect.each([[null], [[]], [[7]], [["owner", null]]])(
       expect((yield* done).size).toBe(3)
     }).pipe(on(serviceOf(ReplicatedService.inTurns(handle, { ownersOf: () => owners as never })))),
 )
+
+it.effect.each([
+  ["throws", () => Object(null).owner.name, "Cannot read properties of undefined"],
+  ["returns a bare name", () => "owner", "must return a list of one or two strings"],
+])("the log says once that ownersOf %s, and the rows run", ([, ownersOf, problem]) =>
+  Effect.gen(function* () {
+    const lines: Array<string> = []
+    const service = serviceOf(ReplicatedService.inTurns(handle, { ownersOf: ownersOf as never }))
+    const ended = yield* Plain.client.pipe(
+      Effect.flatMap(({ Add }) => Add({ chores: many(5, (at) => chore("a", `${at}`, 1)) })),
+      Effect.andThen(Effect.delay(done, "2 seconds")),
+      Effect.provide(TestCluster.layer({ services: [service], timeLimits: true })),
+      Effect.provide(Logger.layer([Logger.make(({ message }) => lines.push(String(message)))])),
+      Effect.provideService(References.MinimumLogLevel, "Warn"),
+    )
+    expect(ended.size).toBe(5)
+    expect(lines.filter((line) => line.includes("ownersOf"))).toEqual([expect.stringContaining(String(problem))])
+  }))

@@ -9,7 +9,6 @@
  *
  * @module
  */
-import { Result } from "effect"
 import { knobs } from "../../../internal/knobs.ts"
 import { textOf } from "../../../model/table/Key.ts"
 import { defaultTimeLimitMs } from "../../machine/annotations.ts"
@@ -54,6 +53,12 @@ const dueIndexes = ["due", "dueDate"] as const
 const areOwners = (value: unknown): value is readonly [string, string?] =>
   Array.isArray(value) && typeof value[0] === "string" && (value[1] === undefined || typeof value[1] === "string")
 
+const ownersIn = (owners: unknown): Pick<Runnable, "actor" | "sender"> => {
+  if (!areOwners(owners)) throw new TypeError('ownersOf must return a list of one or two strings, such as ["alice"]')
+  const [actor, sender] = owners
+  return { actor: shortened(actor), sender: sender === undefined ? undefined : shortened(sender) }
+}
+
 export class Agenda {
   /** Whether the last batch has left rows that could have run. */
   isBehind = false
@@ -69,6 +74,7 @@ export class Agenda {
   /** The long rows that an earlier evaluator has skipped, by name. */
   private readonly paused: Set<string>
   private readonly counts = new Map<string, number>()
+  private readonly faultyTables = new Set<string>()
   /** They wait here until the time limit of the batch is over. */
   private readonly tickets: Array<Ticket> = []
   private readonly service: ServiceInstance
@@ -344,12 +350,22 @@ export class Agenda {
     }
   }
 
-  /** If its table's function throws or returns something else, the row has no owner. Its handler will report a row that cannot be read. */
-  private ownersOf({ key, table: { turns } }: DueRow): Pick<Runnable, "actor" | "sender"> {
-    const owners = turns && Result.getOrUndefined(Result.try(() => turns.ownersOf(key)))
-    if (!areOwners(owners)) return { actor: shortened(textOf(key)) }
-    const [actor, sender] = owners
-    return { actor: shortened(actor), sender: sender === undefined ? undefined : shortened(sender) }
+  /** If its table's function fails, the row is its own owner. */
+  private ownersOf(row: DueRow): Pick<Runnable, "actor" | "sender"> {
+    const { key, table: { turns } } = row
+    try {
+      if (turns !== undefined) return ownersIn(turns.ownersOf(key))
+    } catch (defect) {
+      this.reportOwners(this.whereOf(row), defect)
+    }
+    return { actor: shortened(textOf(key)) }
+  }
+
+  /** Each row is asked for its owners many times, so only the first defect of a table is reported. */
+  private reportOwners(where: string, defect: unknown): void {
+    if (this.faultyTables.has(where)) return
+    this.faultyTables.add(where)
+    this.evaluator.surroundings.onDefect(`${where}, ownersOf`, defect)
   }
 
   private whereOf({ table }: DueRow): string {
