@@ -62,7 +62,8 @@ export const make: (failedRows: FailedRows) => Effect.Effect<Report, never, Scop
       const nowMs = monotonicMs(clock)
       const period = periodOf(where, nowMs)
       const message = textOfDefect(defect)
-      if (period.logged.size < linesPerPeriod && !period.logged.has(message)) {
+      const hasRoom = period.logged.size < linesPerPeriod && !period.logged.has(message)
+      if (hasRoom && (!RowDefect.is(thrown) || failedRows.takeLine(thrown))) {
         period.logged.add(message)
         // Loggers show a tagged error by its fields alone.
         const told = defect instanceof Error && "_tag" in defect && message !== "" ? `: ${message}` : ""

@@ -27,29 +27,47 @@ const startOf = (problem: string): string =>
 
 const cure = "Correct the handler, or use synod rows to delete the row or to give it another time"
 
+const others = 'The log names ten more at each retry, and "synod rows list TABLE --index due" begins with them'
+
 const warningOf = ({ problem, row, service }: Failure): string =>
   `the handler of due rows in ${[service, ...row.table.path].join(".")} fails ${problem}. ${cure}`
 
-export class FailedRows {
-  private failures = new Map<string, Failure>()
+const nameOf = ({ row, service }: RowDefect): string => shortened(JSON.stringify([service, row.table.name, row.key]))
 
-  note({ message, row, service }: RowDefect): void {
-    const name = shortened(JSON.stringify([service, row.table.name, row.key]))
+export class FailedRows {
+  private readonly failures = new Map<string, Failure>()
+  /** The rows that the log has not named yet. */
+  private readonly unlogged = new Set<string>()
+
+  note(defect: RowDefect): void {
+    const { message, row, service } = defect
+    const name = nameOf(defect)
+    if (!this.failures.has(name)) this.unlogged.add(name)
     this.failures.set(name, { service, row, problem: startOf(message) })
     const [oldest] = this.failures.keys()
-    if (oldest !== undefined && this.failures.size > maxRemembered) this.failures.delete(oldest)
+    if (oldest !== undefined && this.failures.size > maxRemembered) this.forget(oldest)
+  }
+
+  /** Gives a row a line of the log, unless it has had one and others have not. The same rows fail first at each retry. */
+  takeLine(defect: RowDefect): boolean {
+    return this.unlogged.size === 0 || this.unlogged.delete(nameOf(defect))
   }
 
   /** Names the rows that are still due as they were, and forgets the others. */
   warnings(machine: MachineState): ReadonlyArray<string> {
-    this.failures = new Map(this.failures.entries().filter(([, failure]) => isStillDue(failure, machine)))
+    for (const [name, failure] of this.failures) if (!isStillDue(failure, machine)) this.forget(name)
     const { size } = this.failures
     const named = this.failures.values().take(maxNamed).map(warningOf).toArray()
     if (size <= maxNamed) return named
     return [
       ...named,
-      `${size === maxRemembered ? "at least " : ""}${size} due rows are stuck in all; see the log for more`,
+      `${size === maxRemembered ? "at least " : ""}${size} due rows are stuck in all. ${others}`,
     ]
+  }
+
+  private forget(name: string): void {
+    this.failures.delete(name)
+    this.unlogged.delete(name)
   }
 }
 

@@ -5,6 +5,7 @@ import { Rpc, RpcGroup } from "effect/rpc"
 import { ReplicatedClient, ReplicatedService, Table } from "@synod/synod"
 import { busyFor, TestCluster } from "@synod/synod/testing"
 import { tableAt } from "../../../src/replicated/client/RemoteTable.ts"
+import { loggedTo } from "../../support/loggedTo.ts"
 
 const Alarm = Schema.Struct({ name: Schema.String, atMs: Schema.Int })
 const Alarms = Table.schema(Alarm, { key: ({ name }) => name, due: ({ atMs }) => atMs })
@@ -72,3 +73,12 @@ it.effect("many rows and long defects leave the status short", () =>
     expect([warnings.length, warnings.at(-1)]).toEqual([6, expect.stringContaining("40 due rows are stuck")])
     expect(warnings.join().length).toBeLessThan(4000)
   }).pipe(onCluster))
+
+it.effect("the log names each of many stuck rows in time, and not the same ten at each retry", () =>
+  Effect.gen(function* () {
+    const lines: Array<string> = []
+    const names = Array.from({ length: 35 }, (_, at) => `broken ${at}`)
+    const test = Effect.andThen(set(...names), Effect.sleep("45 seconds"))
+    yield* loggedTo(lines, Effect.provide(test, TestCluster.layer({ services: [House] })))
+    expect(names.filter((name) => !lines.some((line) => line.includes(`"${name}"`)))).toEqual([])
+  }))
