@@ -1,7 +1,7 @@
 /** `synod workflows` and `synod queues`, and the metrics of both services. */
 import { readFileSync } from "node:fs"
 import { describe, expect, it } from "@effect/vitest"
-import { Effect, Stdio } from "effect"
+import { Effect, Schedule, Stdio } from "effect"
 import { TestConsole } from "effect/testing"
 import { Json } from "../../src/cli/output.ts"
 import { store as jobs } from "../../src/cli/work/queues.ts"
@@ -11,8 +11,11 @@ import { store as executions } from "../../src/cli/work/workflows.ts"
 import * as Synod from "../../src/effect/mod.ts"
 import { Replica } from "../../src/replicated/mod.ts"
 import { scrape } from "../../src/serve/observability/gauges.ts"
+import * as All from "../../src/services/stores/queue/all.ts"
 import { Queues } from "../../src/services/stores/queue/service.ts"
 import { Workflows } from "../../src/services/stores/workflow/service.ts"
+import { inbox, inCluster, room } from "../actors/fixture.ts"
+import { probe } from "../actors/jobs/fixture.ts"
 import { alone } from "../effect/alone.ts"
 import { diary, execute, runner } from "../effect/trips.ts"
 import { founder, machines, simulate } from "../serve/simulated.ts"
@@ -49,6 +52,27 @@ const failNext = Effect.fnUntraced(function* (queue: string, reason: string) {
 
 const start = (workflow: string, id: string) =>
   Effect.flatMap(Workflows.client, ({ Execute }) => Execute({ workflow, id, payload: "{}", parent: null }))
+
+describe("synod queues, for jobs with one orderBy", () => {
+  const queue = "job/Probe"
+  const failing = probe(() => Effect.fail("down"), { retry: Schedule.spaced("1 hour") })
+  const options = { services: [room([failing.job]), inbox()] }
+  const enqueueTwo = Effect.andThen(failing.enqueue(["first", "second"], { orderBy: "one" }), later)
+
+  inCluster("says that a failed job starts over behind the others, and where it is meanwhile", function* () {
+    yield* enqueueTwo
+    const { id } = (yield* All.list({ queue })).jobs[0]!
+    yield* Effect.andThen(All.cancel({ queue, id }), later)
+    expect(yield* said(jobs.retry(queue, id))).toEqual([expect.stringContaining("after any that wait")])
+    expect(yield* said(jobs.show(queue, id))).toEqual([expect.stringContaining("synod messages list --all")])
+  }, options)
+
+  inCluster("says that a purge leaves the later ones", function* () {
+    yield* enqueueTwo
+    const lines = yield* said(Work.purgeAll(ofJobs, jobs, { name: queue, state: "delayed" }, true))
+    expect(lines.slice(-2)).toEqual(["1 job deleted", expect.stringContaining("synod messages purge")])
+  }, options)
+})
 
 describe("synod queues", () => {
   it.effect(

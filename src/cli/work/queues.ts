@@ -5,8 +5,9 @@
  */
 import { Effect } from "effect"
 import * as All from "../../services/stores/queue/all.ts"
+import { mayBeOfActors } from "../../services/stores/queue/ofActors.ts"
 import type { Job, JobState } from "../../services/stores/queue/operators.ts"
-import { ageOf, fieldsOf, print, startOf } from "../output.ts"
+import { ageOf, fieldsOf, print, printError, startOf } from "../output.ts"
 import type { Filter, Store } from "./Store.ts"
 
 const withQueue = <F extends Filter<JobState>>({ name, ...rest }: F) => ({
@@ -22,6 +23,11 @@ const cellsOf = ({ ageMs, attempts, id, lastError, queue, state }: Job): Readonl
   `${attempts}`,
   startOf(lastError),
 ]
+
+const startsOver = "the job starts over, after any that wait with the same orderBy"
+
+const laterJobs = "If these had an orderBy, the next of each order begins now. " +
+  '"synod messages purge" deletes all jobs of an actor.'
 
 /** The service of queues, and the jobs of actors. */
 export const store: Store<JobState> = {
@@ -43,12 +49,18 @@ export const store: Store<JobState> = {
     )
   }),
   retry: Effect.fnUntraced(function* (queue, id) {
+    const wasSetAside = mayBeOfActors(queue) && (yield* All.show({ queue, id })).state === "failed"
     yield* All.retry({ queue, id })
-    yield* print({ queue, id }, "the job is ready")
+    yield* print({ queue, id }, wasSetAside ? startsOver : "the job is ready")
   }),
   cancel: Effect.fnUntraced(function* (queue, id) {
     yield* All.cancel({ queue, id })
     yield* print({ queue, id }, "the job is cancelled")
   }),
-  purge: (filter) => All.purge(withQueue(filter)),
+  purge: Effect.fnUntraced(function* (filter) {
+    const portion = yield* All.purge(withQueue(filter))
+    const mayHaveLater = filter.name !== undefined && mayBeOfActors(filter.name) && filter.state !== "failed"
+    if (mayHaveLater && !portion.hasMore) yield* printError(laterJobs)
+    return portion
+  }),
 }

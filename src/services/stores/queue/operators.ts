@@ -22,7 +22,8 @@ export class JobNotFound extends Schema.TaggedError<JobNotFound>()("JobNotFound"
 }) {
   override get message(): string {
     return `queue "${this.queue}" has no job "${this.id}"; it may have been completed or purged. ` +
-      '"synod queues list" shows names and ids, which differ from those of "synod messages"; the queues of actors begin with "job/"'
+      '"synod queues list" shows names and ids, which differ from those of "synod messages"; the queues of actors begin with "job/". ' +
+      'If an actor\'s job waits behind another with the same orderBy, only "synod messages list --all" shows it'
   }
 }
 
