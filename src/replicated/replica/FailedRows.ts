@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { escape } from "../../internal/escape.ts"
 import { unshared } from "../../internal/unshared.ts"
 import { partAt } from "../../model/storable/Storable.ts"
 import { TableValue } from "../../model/table/value.ts"
@@ -30,7 +31,7 @@ const cure = "Correct the handler, or use synod rows to delete the row or to giv
 const others = 'The log names ten more at each retry, and "synod rows list TABLE --index due" begins with them'
 
 const warningOf = ({ problem, row, service }: Failure): string =>
-  `the handler of due rows in ${[service, ...row.table.path].join(".")} fails ${problem}. ${cure}`
+  `the handler of due rows in ${[service, ...row.table.path].join(".")} fails ${escape(problem)}. ${cure}`
 
 const nameOf = ({ row, service }: RowDefect): string => shortened(JSON.stringify([service, row.table.name, row.key]))
 

@@ -24,6 +24,7 @@ const House = ReplicatedService.make("House", {
   onDue: {
     *alarms({ alarms }, { name }) {
       if (name.startsWith("broken")) throw new Error("no bell".repeat(name.length > 20 ? 10_000 : 1))
+      if (name === "odd") throw new Error("one\ntwo\u001b[2J")
       if (name === "slow") busyFor(runMs)
       return [{ alarms: Table.remove(alarms, name) }]
     },
@@ -64,6 +65,12 @@ it.effect("a row that was stopped stays named, and gets its full time again when
     yield* (yield* alarms).put({ row: { name: "slow", atMs: 1 } })
     expect(yield* warningsAfter(400)).toEqual([])
     expect((yield* (yield* alarms).list({})).rows).toEqual([])
+  }).pipe(onCluster))
+
+it.effect("a defect cannot add lines to the status, or control a terminal", () =>
+  Effect.gen(function* () {
+    yield* set("odd")
+    expect(yield* warningsAfter(1)).toEqual([expect.stringContaining("one\\ntwo\\u001b[2J")])
   }).pipe(onCluster))
 
 it.effect("many rows and long defects leave the status short", () =>
