@@ -124,7 +124,8 @@ export const warningOfCuts = (transport: Transport, warn: (warning: string) => v
     isWarned = true
     warn(
       `${cuts} connections to ${address} in a row were cut. Unless nodes have crashed, a proxy does that: raise its ` +
-        "timeouts for WebSockets, also for idle ones (nginx: proxy_read_timeout)",
+        "timeouts for WebSockets, also for idle ones (nginx: proxy_read_timeout). " +
+        "A node does it too if a client reads long answers too slowly, and then says so in its log",
     )
   }
   const watched = ({ address, connect }: Transport): Transport => ({

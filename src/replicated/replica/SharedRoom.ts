@@ -1,6 +1,7 @@
 /**
  * Memory that strangers share. When it is full, the address that holds most gives way, and there the owner that holds
- * most. So a greedy client can neither exceed the limit by many connections, nor keep a modest one out.
+ * most. So a greedy client can neither exceed the limit by many connections, nor keep a modest one out. An owner that
+ * is slow to give memory back may count as holding more.
  *
  * @module
  */
@@ -8,6 +9,8 @@
 /** A connection. One from within the process has no address. */
 export interface Owner {
   readonly address: string | undefined
+  /** How many times its holdings count when one must give way. Default: 1. */
+  readonly weigh?: () => number
 }
 
 interface Holding {
@@ -22,13 +25,15 @@ interface Share {
 }
 
 /** The shares of one address. */
-interface Group {
-  readonly shares: Map<Owner, Share>
-  length: number
-}
+type Group = Map<Owner, Share>
 
-const largestOf = <Key, A extends Share | Group>(all: Map<Key, A>): readonly [Key, A] =>
-  all.entries().reduce((most, next) => next[1].length >= most[1].length ? next : most)
+const claimOf = ([owner, { length }]: readonly [Owner, Share]): number => (owner.weigh?.() ?? 1) * length
+
+const claimOfAll = (group: Group): number => group.entries().reduce((sum, one) => sum + claimOf(one), 0)
+
+/** Among equals, the last. */
+const largestOf = <A>(all: IteratorObject<A>, sizeOf: (one: A) => number): A =>
+  all.map((one) => ({ one, size: sizeOf(one) })).reduce((most, next) => next.size >= most.size ? next : most).one
 
 /** Counts what each owner holds. */
 export class SharedRoom {
@@ -44,18 +49,18 @@ export class SharedRoom {
   take(owner: Owner, length: number, onEvicted: () => void): () => void {
     while (this.groups.size > 0 && this.length + length > this.capacity) this.evict()
     const holding = { length, onEvicted }
-    const group = this.groups.get(owner.address) ?? { shares: new Map<Owner, Share>(), length: 0 }
-    const share = group.shares.get(owner) ?? { holdings: new Set<Holding>(), length: 0 }
+    const group = this.groups.get(owner.address) ?? new Map<Owner, Share>()
+    const share = group.get(owner) ?? { holdings: new Set<Holding>(), length: 0 }
     this.groups.set(owner.address, group)
-    group.shares.set(owner, share)
+    group.set(owner, share)
     share.holdings.add(holding)
-    this.count(group, share, length)
+    this.count(share, length)
     return () => this.release(owner, group, share, holding)
   }
 
   private evict(): void {
-    const [, group] = largestOf(this.groups)
-    const [owner, share] = largestOf(group.shares)
+    const group = largestOf(this.groups.values(), claimOfAll)
+    const [owner, share] = largestOf(group.entries(), claimOf)
     for (const oldest of share.holdings.values().take(1)) {
       this.release(owner, group, share, oldest)
       oldest.onEvicted()
@@ -64,14 +69,13 @@ export class SharedRoom {
 
   private release(owner: Owner, group: Group, share: Share, holding: Holding): void {
     if (!share.holdings.delete(holding)) return
-    this.count(group, share, -holding.length)
-    if (share.holdings.size === 0) group.shares.delete(owner)
-    if (group.shares.size === 0) this.groups.delete(owner.address)
+    this.count(share, -holding.length)
+    if (share.holdings.size === 0) group.delete(owner)
+    if (group.size === 0) this.groups.delete(owner.address)
   }
 
-  private count(group: Group, share: Share, length: number): void {
+  private count(share: Share, length: number): void {
     share.length += length
-    group.length += length
     this.length += length
   }
 }

@@ -6,8 +6,10 @@
  *
  * @module
  */
+import type { Clock } from "effect"
 import type { Update } from "../../internal/bindMetric.ts"
 import { cut } from "../../internal/cut.ts"
+import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { restsOf } from "../../internal/time/rest.ts"
 import type { Timers } from "../../internal/time/Timers.ts"
 import type { SharedRoom } from "../replica/SharedRoom.ts"
@@ -17,12 +19,14 @@ import { maxSharedFrameLength, pieceLength } from "../wire/limits.ts"
 import { FrameWriter } from "./FrameWriter.ts"
 import { maxCountedBytes, maxLongShare } from "./limits.ts"
 import type { SocketClient } from "./listener.ts"
+import { ReadingPace } from "./ReadingPace.ts"
 import type { Scheduler } from "./Scheduler.ts"
 import type { Settings } from "./settings.ts"
 
 interface Dependencies {
   readonly settings: Pick<Settings, "unsentBytes">
   readonly count: Record<"framesOut" | "bytesOut", Update>
+  readonly clock: Clock.Clock
   readonly scheduler: Scheduler
   readonly timers: Timers
   readonly unread: SharedRoom
@@ -56,6 +60,7 @@ export class Sender {
   /** The bytes of the long responses that have not left yet. */
   private longBytes = 0
   private releaseUnread: (() => void) | undefined
+  private readonly pace: ReadingPace
   private readonly writer: FrameWriter
   private readonly outbox: Outbox
   private readonly client: SocketClient
@@ -67,8 +72,16 @@ export class Sender {
     this.client = client
     this.with = dependencies
     this.events = events
+    this.pace = new ReadingPace(() => monotonicMs(dependencies.clock))
     this.writer = new FrameWriter(client.connection, restsOf(dependencies.timers))
     this.outbox = new Outbox((frame) => this.sendShared(frame))
+  }
+
+  /** When too much waits for all readers, a slow one gives way before one that has more to read. */
+  weigh(): number {
+    // It may be part way through a long response.
+    this.pace.note(this.writer.unsentBytes)
+    return this.pace.lagSeconds
   }
 
   /** Sends a response, given as JSON. Unlike a change, an answer has been asked for. */
@@ -120,6 +133,7 @@ export class Sender {
 
   private readonly noteUnread = (): void => {
     const { client: { flow, guest }, with: { scheduler, settings, unread }, writer: { unsentBytes } } = this
+    this.pace.note(unsentBytes)
     this.releaseUnread?.()
     this.releaseUnread = unsentBytes > 0 && flow.isOpen ? unread.take(this, unsentBytes, this.onEvicted) : undefined
     scheduler.setUnread(flow, Math.min(unsentBytes, maxCountedBytes))
@@ -128,5 +142,5 @@ export class Sender {
   }
 
   private readonly onEvicted = (): void =>
-    this.events.onBacklog(`too much waits for all readers, and most for this one: ${cure}`)
+    this.events.onBacklog(`too much waits for all readers, and this one is furthest behind: ${cure}`)
 }

@@ -43,7 +43,7 @@ export const bytesBesideBody: number = 64 * 2 ** 10
  */
 export const maxKeptLength = 67_108_864
 
-/** All WebSockets together may have so many times `unsentBytes` unread. Beyond that, the fullest are closed. */
+/** All WebSockets together may have so many times `unsentBytes` unread. Beyond that, those furthest behind are closed. */
 export const maxFullSockets = 16
 
 /** One WebSocket may have so many times `unsentBytes` in long responses. The three parts of a round that it may ask for fit. */
