@@ -32,6 +32,7 @@ import { isOfOperator } from "../wire/rows.ts"
 import * as Transactions from "../wire/transactions.ts"
 import { isLive } from "../wire/watches.ts"
 import type { Identification, ViewRequests } from "./cluster.ts"
+import { Congestion } from "./Congestion.ts"
 import type { Core } from "./core.ts"
 import type { Refusal } from "./Engine.ts"
 import type { Guard, Guards } from "./Guards.ts"
@@ -100,8 +101,7 @@ export class ClientConnection implements Connection {
   private nonce: string | undefined
   /** Each of these ends a wait for another leader, or for a later view. */
   private readonly waits = new Set<() => void>()
-  /** The reads that are put off. It is set while the connection is congested. */
-  private putOff: Array<() => void> | undefined
+  private readonly congestion = new Congestion()
   private stopAwaitingId: (() => void) | undefined
   private readonly with: ClientParts
   private readonly respond: Respond
@@ -168,10 +168,7 @@ export class ClientConnection implements Connection {
   }
 
   setCongested(isCongested: boolean): void {
-    const { putOff } = this
-    if (isCongested) return void (this.putOff ??= [])
-    this.putOff = undefined
-    putOff?.forEach((resume) => resume())
+    this.congestion.set(isCongested)
   }
 
   // Requests to services.
@@ -276,9 +273,8 @@ export class ClientConnection implements Connection {
     invariant(request.guest === undefined || provided !== undefined, "a guest's query has passed no middleware")
     const { consistency, id } = request
     const { blocked, liveQueries, longAnswers, machine, queries, readClock, reads } = this.with
-    // Other connections may share the run of a live query.
-    const putsOff = isLive(request) ? undefined : this.putsOff
-    const query = { request, accepted, provided, connection: this.number, isClosed: () => this.isClosed, putsOff }
+    const { congestion, number: connection } = this
+    const query = { request, accepted, provided, connection, isClosed: () => this.isClosed, congestion }
     const ageMs = () => consistency === "stale" ? reads.ageMs : 0
     const answer = (reading: Reading) => {
       const response = this.refusalOf(request, reading) ?? messages.Answered({ id, exit: reading.exit, ageMs: ageMs() })
@@ -304,8 +300,6 @@ export class ClientConnection implements Connection {
       onRefused: (why) => respond(messages.Unavailable({ id, why })),
     }))
   }
-
-  private readonly putsOff = (resume: () => void): boolean => this.putOff?.push(resume) !== undefined
 
   /** The response to a query that has run, if this node must not give its answer. */
   private refusalOf(

@@ -5,6 +5,7 @@
  */
 import { type Context, Exit, Option } from "effect"
 import { knobs } from "../../internal/knobs.ts"
+import { Recent } from "../../internal/Recent.ts"
 import { finishPromises, withPromises } from "../../internal/time/microtasks.ts"
 import * as JsonLength from "../../model/JsonLength.ts"
 import type { Obstacle } from "../machine/Obstacle.ts"
@@ -16,6 +17,7 @@ import type { Lock } from "../machine/transactions/locks.ts"
 import { SpeculativeRun } from "../machine/transactions/SpeculativeRun.ts"
 import { jsonOfExit } from "../wire/frames.ts"
 import type * as messages from "../wire/messages.ts"
+import type { Congestion } from "./Congestion.ts"
 import type { Core } from "./core.ts"
 import { type Answer, isLong, type LongAnswers } from "./LongAnswers.ts"
 import type { Accepted } from "./payloads.ts"
@@ -35,8 +37,7 @@ export interface Query {
   /** Tells the connections of a node apart. */
   readonly connection?: number
   readonly isClosed?: () => boolean
-  /** Returns true if its client has too much to read. Then it calls `resume` once that is over. */
-  readonly putsOff?: ((resume: () => void) => boolean) | undefined
+  readonly congestion?: Pick<Congestion, "isOn" | "putsOff"> | undefined
 }
 
 /** What a run of a query has shown. */
@@ -98,6 +99,8 @@ const overdue: Obstacle = { why: "the read waits behind other long reads", isLas
 /** A node makes and sends about so much JSON per millisecond. */
 const lengthPerMs = 65_536
 
+const maxRemembered = 1024
+
 /** The least that a run counts for. A handler that returns a stored text is quick, however long that is. */
 const sendingMsOf = ({ length }: Reading): number => {
   const ms = length / lengthPerMs
@@ -113,6 +116,8 @@ export const runnableOf = ({ accepted, connection, request }: Query): Runnable =
 export class Queries {
   nextConnection = 0
   private readonly waiting: Backlog<Queued>
+  /** The actors whose last slow read had a short answer. The name of a read's actor includes its procedure. */
+  private readonly withShortAnswers = new Recent<true>(maxRemembered)
   private isAwake = false
   /** Why the replica has stopped. A read that was put off may come back after that. */
   private ending: Obstacle | undefined
@@ -122,7 +127,8 @@ export class Queries {
     this.with = dependencies
     this.waiting = new Backlog({
       turns: dependencies.turns,
-      isSlow: (job) => this.isSlow(job),
+      // A read that will be put off must not use up the turn of its actor.
+      isSlow: (job) => job.query.congestion?.isOn !== true && this.isSlow(job),
       isBlocked: (job) => !this.isAbandoned(job) && this.isBlocked(job),
       wake: this.wake,
     })
@@ -151,7 +157,8 @@ export class Queries {
   /** Whether a query has to wait for the answer of another, or until the other nodes know that it is long. */
   isBlocked(job: Job): boolean {
     const { longAnswers, longReads } = this.with
-    return this.isSlow(job) && (longAnswers.isBusy || longReads.mustWait(job.runnable))
+    const mayAddLongAnswer = longAnswers.isBusy && this.withShortAnswers.get(job.runnable.actor) === undefined
+    return this.isSlow(job) && (mayAddLongAnswer || longReads.mustWait(job.runnable))
   }
 
   /** Runs a query at once, with a time limit of its own. Returns `undefined` if it has turned out to be long, and must wait. */
@@ -173,7 +180,7 @@ export class Queries {
     tables?.prefetcher.learn()
     // A handler that has ended since the stop may have caught it as an error.
     const kept = wasStopped ? done.filter(({ isInTime }) => isInTime) : done
-    for (const { job, ms } of kept) this.ran(job, ms, true)
+    for (const { job, ms, reading } of kept) this.ended(job, reading, ms)
     const stopped = wasStopped ? jobs[kept.length] : undefined
     if (stopped !== undefined) {
       this.afterStop(stopped, togetherMs, turns.nowMs() - beginMs)
@@ -220,7 +227,7 @@ export class Queries {
       return slow.then(refused(overdue))
     }
     const taken = slow === undefined ? waiting.takeSlice((_, at) => at < knobs.maxBatchRequests) : [slow]
-    const jobs = taken.filter((job) => job.query.putsOff?.(() => this.enqueue(job)) !== true)
+    const jobs = taken.filter((job) => job.query.congestion?.putsOff(() => this.enqueue(job)) !== true)
     const readings = jobs.length === 0 ? [] : turns.slice("reads", () => this.some(jobs, sliceMs))
     waiting.unshift(jobs.slice(readings.length))
     this.isAwake = waiting.isReady
@@ -238,7 +245,7 @@ export class Queries {
       : Option.getOrUndefined(withPromises(within, limitMs, read))
     const ms = turns.nowMs() - beginMs
     if (reading === undefined) return { reading: this.afterStop(job, limitMs, ms), ms }
-    this.ran(job, Math.max(ms, sendingMsOf(reading)), true)
+    this.ended(job, reading, Math.max(ms, sendingMsOf(reading)))
     longReads.ended(job.runnable, ms)
     return { reading, ms }
   }
@@ -293,6 +300,12 @@ export class Queries {
       if (nowMs >= untilMs || (allSendingMs += sendingMs) >= limitMs) return
       lapMs = nowMs
     }
+  }
+
+  private ended(job: Job, reading: Reading, ms: number): void {
+    this.ran(job, ms, true)
+    if (isLong(reading)) this.withShortAnswers.delete(job.runnable.actor)
+    else if (ms >= slowMs) this.withShortAnswers.set(job.runnable.actor, true)
   }
 
   private ran({ query, runnable }: Job, ms: number, hasEnded: boolean): void {

@@ -9,7 +9,7 @@ import { knobs } from "../../../internal/knobs.ts"
 import { bookkeeping } from "../../machine/Runnable.ts"
 import type { Core } from "../core.ts"
 import type { LongAnswers } from "../LongAnswers.ts"
-import type { Queries } from "../Queries.ts"
+import type { Queries, Query, Reading } from "../Queries.ts"
 import { Backlog, type Item } from "../turns/Backlog.ts"
 import type { LongReads } from "../turns/LongReads.ts"
 import { restMs, sliceMs } from "../turns/Turns.ts"
@@ -90,6 +90,7 @@ export class LiveQueries {
 
   /** Gets the first answer of a reader. `then` must let it join the run at once, if at all. */
   begin(reader: Reader, then: Starting[1], onSetAside?: () => void): void {
+    if (this.putsOff([reader, then])) return
     this.runs.observe()
     const known = this.runs.find(reader)
     if (known !== undefined && !known.run.hasTime) return then(known)
@@ -97,12 +98,14 @@ export class LiveQueries {
     if (this.starting.get(key)?.push([reader, then]) !== undefined) return
     const others: Array<Starting> = []
     this.starting.set(key, others)
-    this.with.queries().soon(reader.query, undefined, (reading) => {
+    const congestion = this.congestionOfShared(key, [reader, then], others)
+    this.with.queries().soon({ ...reader.query, congestion }, undefined, (reading) => {
       this.starting.delete(key)
       this.runs.observe()
       const result = this.runs.add(reader, reading)
       const isEqual = ([other]: Starting) => !result.run.hasCaller || other.ownKey === reader.ownKey
-      for (const answer of [then, ...others.filter(isEqual).map(([, own]) => own)]) answer(result)
+      then(result)
+      for (const one of others.filter(isEqual)) if (!this.putsOff(one)) one[1](result)
       this.runs.release(result.run)
       for (const [other, own] of others.filter((one) => !isEqual(one))) {
         other.hasCaller = true
@@ -175,6 +178,28 @@ export class LiveQueries {
     this.waiting.clear()
   }
 
+  /** Returns true if its client has too much to read. Then it begins again once that is over. */
+  private putsOff([reader, then]: Starting): boolean {
+    const { congestion, isClosed } = reader.query
+    return congestion?.putsOff(() => isClosed?.() === true || this.begin(reader, then)) === true
+  }
+
+  /** If the first run of a key is put off, those who share it go on without its reader. */
+  private congestionOfShared(key: string, first: Starting, others: ReadonlyArray<Starting>): Query["congestion"] {
+    const [{ query: { congestion } }] = first
+    return congestion && {
+      get isOn(): boolean {
+        return congestion.isOn
+      },
+      putsOff: () => {
+        if (!this.putsOff(first)) return false
+        this.starting.delete(key)
+        for (const [other, own] of others) this.begin(other, own)
+        return true
+      },
+    }
+  }
+
   /** Takes the readers that need no run, up to those that do. Returns the latter, one for each that are likely to be equal. */
   private missingOf<R extends Reader>(
     stale: Set<R>,
@@ -205,7 +230,9 @@ export class LiveQueries {
     const isDue = nowMs - lastMs >= costMs / shareOfProbes
     this.probedMs.set(runnable.procedure, isDue ? nowMs : lastMs)
     if (!isDue || run === undefined) return
-    queries().soon(query, undefined, (reading) => reading.obstacle === undefined && this.runs.probed(run, reading))
+    const onRead = (reading: Reading) => reading.obstacle === undefined && this.runs.probed(run, reading)
+    // Nobody has to read its answer.
+    queries().soon({ ...query, congestion: undefined }, undefined, onRead)
   }
 
   private schedule(): void {
