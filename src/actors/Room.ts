@@ -118,6 +118,9 @@ export interface Place {
   readonly isLater: boolean
 }
 
+/** Words a limit that one run exceeds all by itself. */
+const forGood = (limit: string): string => `${limit}, so a retry will not help; send less at a time`
+
 /** The entry whose handler runs, and the type of actor whose outbox it leaves. */
 export interface Handled {
   readonly type: string
@@ -131,6 +134,8 @@ export class Room {
   private readonly handled: Handled | undefined
   /** The weight of all that it has sent. */
   private sent = 0
+  /** How much it has sent to each lane, and under each name. */
+  private counts: Map<string, number> | undefined
   private tiers: Map<string, Tier> | undefined
 
   constructor(hops = 0, handled?: Handled) {
@@ -141,22 +146,10 @@ export class Room {
   /** The entry as it is to be stored, or why this run cannot send it. */
   admit(draft: Outbox.Draft, place: Place): Result.Result<Outbox.Draft, string> {
     const { handled } = this
-    if (this.mindsLanes && isLaneFull(Table.unlocked(place.outbox), draft)) {
-      return Result.fail(
-        `${limits.maxLaneLength} of its ${draft.kind}s wait already for ${draft.lane}, counting those of this run`,
-      )
-    }
-    if (isNameFull(place.outbox, draft)) {
-      return Result.fail(
-        `${limits.maxJobsPerName} of its jobs have the name "${draft.name}", counting those of this run`,
-      )
-    }
+    const lack = this.lackInLane(draft, place) ?? this.lackUnderName(draft, place)
+    if (lack !== undefined) return Result.fail(lack)
     if ((this.sent += Outbox.weightOf(draft)) > limits.maxRunWeight) {
-      return Result.fail(
-        `one run may send at most ${
-          limits.maxRunWeight / 2 ** 20
-        } Mi characters, so a retry will not help; send less at a time`,
-      )
+      return Result.fail(forGood(`one run may send at most ${limits.maxRunWeight / 2 ** 20} Mi characters`))
     }
     if (handled === undefined) return this.charge(draft, place)
     const { entry, entry: { tier }, type } = handled
@@ -179,6 +172,33 @@ export class Room {
     return Result.fail(
       `too many ${isLater ? "scheduled messages" : "messages and jobs"} ${inWords(full, charged)} wait`,
     )
+  }
+
+  private lackInLane(draft: Outbox.Draft, { outbox }: Place): string | undefined {
+    if (!this.mindsLanes) return undefined
+    const { actor, kind, lane } = draft
+    const own = this.count(`${actor} ${kind} ${lane}`)
+    if (!isLaneFull(Table.unlocked(outbox), draft)) return undefined
+    return own > limits.maxLaneLength
+      ? forGood(`one run may send at most ${limits.maxLaneLength} ${kind}s for ${lane}`)
+      : `${limits.maxLaneLength} of its ${kind}s wait already for ${lane}, counting those of this run`
+  }
+
+  private lackUnderName(draft: Outbox.Draft, { outbox }: Place): string | undefined {
+    const { actor, name, procedure } = draft
+    if (name === undefined) return undefined
+    const own = this.count(`${actor} ${procedure} named ${name}`)
+    if (!isNameFull(outbox, draft)) return undefined
+    return own > limits.maxJobsPerName
+      ? forGood(`one run may give the name "${name}" to at most ${limits.maxJobsPerName} jobs`)
+      : `${limits.maxJobsPerName} of its jobs have the name "${name}", counting those of this run`
+  }
+
+  private count(group: string): number {
+    const counts = this.counts ??= new Map<string, number>()
+    const count = (counts.get(group) ?? 0) + 1
+    counts.set(group, count)
+    return count
   }
 
   private tierIn(type: string, outbox: Outbox.Outbox, name: string): Tier {

@@ -111,6 +111,12 @@ inCluster("a full lane refuses the next message, and no other", function* () {
   expect(yield* textsOf("bob")).toEqual(["1"])
 }, { services: [room(), picky] })
 
+inCluster("a call that overfills a lane all by itself is told that a retry will not help", function* () {
+  const refusal = yield* Effect.flip(send("ann", ...Array.from({ length: maxLaneLength + 1 }, () => "bug")))
+  expect(refusal.message).toContain(`one run may send at most ${maxLaneLength} messages`)
+  expect(refusal.message).toContain("a retry will not help")
+}, { services: [room(), picky] })
+
 const Player = Actor.make("Player", {
   key: Schema.Boolean,
   rpcs: RpcGroup.make(Rpc.make("Hit"), Rpc.make("Hits", { success: Schema.Int })),

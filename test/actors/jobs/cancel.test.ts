@@ -89,6 +89,7 @@ inCluster("an actor has no more jobs with one name than one run can cancel", fun
     code: "NoRoom",
     message: expect.stringContaining('name "a"'),
   })
+  expect((yield* Effect.flip(crowd.enqueue(Array(maxJobsPerName + 1).fill("c")))).message).toContain("will not help")
   yield* crowd.enqueue(["b"])
 }, { services: reporting(untaken(crowd.job)) })
 
