@@ -11,7 +11,7 @@ import { violated } from "../internal/invariant.ts"
 import * as Table from "../model/Table.ts"
 import { open, typed } from "../model/table/opening.ts"
 import { nameOfActor, shortened } from "../replicated/machine/Runnable.ts"
-import { lossOf, placeOf, Progress, turnOf } from "./jobs/Progress.ts"
+import { lossOf, placeOf, Progress, turnOf, turnOfOrigin } from "./jobs/Progress.ts"
 import { keptError } from "./keptError.ts"
 import * as limits from "./limits.ts"
 
@@ -134,7 +134,7 @@ export type Charged = Draft & { readonly origin: string; readonly tier: string }
 const isCharged = (draft: Draft): draft is Charged => draft.tier !== undefined && draft.origin !== undefined
 
 /** The actor at the start of an entry's chain. `type` is that of its sender. */
-export const originOf = (type: string, { actor, origin }: Draft): string =>
+export const originOf = (type: string, { actor, origin }: Pick<Draft, "actor" | "origin">): string =>
   origin ?? shortened(nameOfActor(type, actor))
 
 /** The names of the accounts that an entry is charged to. Stored rows have them, so an edit needs a new name for their index. */
@@ -164,6 +164,7 @@ export const Outbox = Table.schema(Entry, {
     faulty: ({ fault }) => fault === undefined ? null : true,
     jobStates: ({ procedure, progress }) => progress && placeOf(procedure, progress),
     jobRounds: ({ actor, procedure, progress }) => progress && turnOf(procedure, actor, progress),
+    jobOrigins: (job) => job.progress && turnOfOrigin(job.procedure, originOf(job.service, job), job.progress),
     jobLosses: ({ procedure, progress }) => progress && lossOf(procedure, progress),
     jobIds: ({ id, progress }) => progress && id,
     jobNames: ({ actor, kind, name, procedure }) =>
@@ -208,7 +209,8 @@ export const recheckMsOf = ({ number }: Entry, nowMs: number): number =>
   nowMs + Number.clamp(nowMs - Math.floor(number / 1000), limits.recheckMs)
 
 /** Whether an index is complete. A read of any other makes its handler wait. */
-export const isBuilt = (outbox: Outbox, index: "jobNames" | Account): boolean => open(outbox).isBuilt(index)
+export const isBuilt = (outbox: Outbox, index: "jobNames" | "jobOrigins" | Account): boolean =>
+  open(outbox).isBuilt(index)
 
 /**
  * The outbox for a search among the jobs that have begun. Older versions leave none, so jobs need not wait while those indexes

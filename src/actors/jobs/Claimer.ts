@@ -16,6 +16,7 @@ import { maxJobsPerCall } from "./limits.ts"
 import type { Claim, Claimed, Demand, Held } from "./procedures.ts"
 import type { Runner } from "./Runner.ts"
 import type { Started } from "./Trials.ts"
+import type { Standing } from "./turns.ts"
 
 /** How long a feed rests after a claim in vain. It doubles each time, until the feed has news. */
 const minRestMs = 50
@@ -48,8 +49,7 @@ const afterEnd = (demand: Demand, { freesLane }: End): Demand => ({
 /** What a worker remembers of a feed. */
 interface Line {
   readonly feed: Feed
-  /** The actor that has had the last turn. */
-  after: string
+  standing: Standing
   /** Set after a claim, until the live query answers again or `atMs` has come. */
   check: { readonly heard: Demand; readonly atMs: number; readonly isResting: boolean } | undefined
   restMs: number
@@ -98,7 +98,7 @@ export class Claimer {
   private constructor(runner: Runner, feeds: Feeds, node: string | null, clock: Clock.Clock) {
     this.lines = feeds.all.map((feed) => ({
       feed,
-      after: "",
+      standing: { after: "" },
       check: undefined,
       restMs: minRestMs,
       ends: [],
@@ -241,14 +241,14 @@ export class Claimer {
       const sentMs = monotonicMs(clock)
       line.ends = []
       const skipsLost = trials.headStart.holdsLost
-      const asked = { job, count, concurrency: left, wants, skipsLost, after: line.after, ended, node }
+      const asked = { job, count, concurrency: left, wants, skipsLost, ...line.standing, ended, node }
       const answer = yield* feed.local._claim(asked)
       const leaseOf = (job: Claimed) => new Lease(job, feed.owner, clock, sentMs)
       const excess = answer.jobs.length === 0
         ? 0
         : answer.demand.running - ended.length + (yield* this.runningIn(others)) - concurrency
       const [kept, returned] = Arr.splitAt(answer.jobs, Math.max(0, answer.jobs.length - Math.max(0, excess)))
-      line.after = answer.after
+      line.standing = { after: answer.after, ...answer.origins && { origins: answer.origins } }
       feed.demand = line.ends.reduce(afterEnd, answer.demand)
       this.beginCheck(line, feed.heard, answer.jobs.length === 0 && line.ends.length === 0)
       const attempts = yield* Effect.forEach(kept, (one) => this.start(line, one, leaseOf(one), wants !== "ready"))

@@ -137,6 +137,14 @@ export const turnOf = (
   }
 }
 
+/** Where a ready job stands in the round of origins. Stored rows have these keys too. */
+export const turnOfOrigin = (
+  job: string,
+  origin: string,
+  { aloneMs, sinceMs, stage }: Progress,
+): readonly [job: string, position: string, sinceMs: number] | undefined =>
+  stage._tag === "Ready" && aloneMs === undefined ? [job, positionOf(origin), sinceMs] : undefined
+
 /** Where a job stands among those that may harm the process of their next attempt. Stored rows have these keys too. */
 export const lossOf = (job: string, { isLost, losses, stage }: Progress): readonly [string, number] | undefined =>
   isLost && stage._tag !== "Failed" ? [job, losses] : undefined

@@ -18,7 +18,7 @@ import * as Lifecycle from "./lifecycle.ts"
 import { fullClaimLength, maxInlineLength, maxJobsPerCall, pieceLength } from "./limits.ts"
 import type { Claim, Claimed, Held, Procedures } from "./procedures.ts"
 import { ageAbove, leaseOf } from "./Progress.ts"
-import { demandOf, firstIn, lineOfSuspects, nextIn } from "./turns.ts"
+import { demandOf, firstIn, lineOfSuspects, nextIn, type Standing } from "./turns.ts"
 
 type Outbox = Outbox.Outbox
 
@@ -86,7 +86,7 @@ function* beginAttempt(outbox: Outbox, job: Lifecycle.Begun, { node, wants }: Cl
 
 function* claim(type: Type, before: Outbox, asked: Claim, call: Call) {
   let outbox = yield* endPauses(type, before, asked.job, call)
-  let { after } = asked
+  let standing: Standing = asked
   let length = 0
   const room = roomFor(outbox, asked, call)
   const locked = new Set(asked.ended?.map(({ entry: [actor] }) => actor))
@@ -95,9 +95,11 @@ function* claim(type: Type, before: Outbox, asked: Claim, call: Call) {
   const line = asked.wants === "ready" ? "ready" : lineOfSuspects(outbox, asked.job)
   const jobs: Array<Claimed> = []
   for (let turns = 0; turns < maxJobsPerCall && jobs.length < room; turns++) {
-    const job = nextIn(outbox, asked.job, line, after, isFree)
-    if (job === undefined || (jobs.length > 0 && length + job.payload.length > fullClaimLength)) break
-    after = job.actor
+    const next = nextIn(outbox, asked.job, line, standing, isFree)
+    if (next === undefined) break
+    const [job, afterwards] = next
+    if (jobs.length > 0 && length + job.payload.length > fullClaimLength) break
+    standing = afterwards
     if (!type.isOwned(job, call.partition)) continue
     const adopted = yield* Legacy.takeOver(type, outbox, job, call)
     if (adopted !== undefined) {
@@ -109,8 +111,9 @@ function* claim(type: Type, before: Outbox, asked: Claim, call: Call) {
     jobs.push(begun.claimed)
     length += job.payload.length
   }
+  const { after, origins } = standing
   // The next claim must fit into a call, whatever the length of that key.
-  return { outbox, jobs, after: after.slice(0, maxKeyLength) }
+  return { outbox, jobs, after: after.slice(0, maxKeyLength), ...origins && { origins } }
 }
 
 /**
@@ -136,8 +139,8 @@ export const handlersOf = (type: Type): Handlers<Procedures, State, never> => {
       return [state, demandOf(state.system.outbox, job, partitionOf(call))]
     },
     *_claim(state, asked, call) {
-      const { after, jobs, outbox } = yield* claim(type, state.system.outbox, asked, call)
-      return [withSystem(state, { outbox }), { jobs, after, demand: demandOf(outbox, asked.job, partitionOf(call)) }]
+      const { outbox, ...claimed } = yield* claim(type, state.system.outbox, asked, call)
+      return [withSystem(state, { outbox }), { ...claimed, demand: demandOf(outbox, asked.job, partitionOf(call)) }]
     },
     *_payload(state, { from, ...held }, call) {
       const leased = leasedAt(state, held, call)

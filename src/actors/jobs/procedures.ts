@@ -43,6 +43,10 @@ const Held = Schema.Struct({
 /** Names an attempt. */
 export type Held = typeof Held.Type
 
+/** Where a worker stands in the round of origins, and whether that has the next turn. */
+export const OriginTurn = Schema.Struct({ after: Schema.String, isNext: Schema.Boolean })
+export type OriginTurn = typeof OriginTurn.Type
+
 export const Claim = Schema.Struct({
   job: Schema.String,
   /** The most jobs to take, and the most that may run afterwards. */
@@ -54,6 +58,7 @@ export const Claim = Schema.Struct({
   skipsLost: Schema.optionalKey(Schema.Boolean),
   /** The actor that has had the last turn. */
   after: Schema.String,
+  origins: Schema.optionalKey(OriginTurn),
   /** The worker's attempts that have ended, but whose reports wait for a lock. They take no room, and their actors get no turn. */
   ended: Schema.optionalKey(Schema.Array(Held)),
   /** The worker's node, if other nodes are to take no jobs meanwhile. */
@@ -95,7 +100,12 @@ const OfPartition = RpcGroup.make(
   Rpc.make("_demand", { payload: { job: Schema.String }, success: Demand }).annotate(ReadOnly, true),
   Rpc.make("_claim", {
     payload: Claim,
-    success: Schema.Struct({ jobs: Schema.Array(Claimed), after: Schema.String, demand: Demand }),
+    success: Schema.Struct({
+      jobs: Schema.Array(Claimed),
+      after: Schema.String,
+      origins: Schema.optionalKey(OriginTurn),
+      demand: Demand,
+    }),
   }).annotate(OwnerOf, (claim) => String(partAt(claim, ["job"]))),
   // These two serve `legacy.ts`.
   Rpc.make("_adopt", {

@@ -2,6 +2,9 @@
  * Decides which job a worker gets next. Actors take turns in a fixed order, and one with fewer running attempts goes
  * first. So the backlog of one actor makes another wait only until some attempt ends.
  *
+ * One call may also make thousands of actors enqueue a job each. So after a job whose chain has begun at another actor, the
+ * origins of chains have a turn, in a round of their own.
+ *
  * Nothing here takes a lock, so a transaction holds up only the jobs that it has touched.
  *
  * @module
@@ -10,10 +13,10 @@ import { Option } from "effect"
 import { violated } from "../../internal/invariant.ts"
 import * as Table from "../../model/Table.ts"
 import { queueOf } from "../../services/stores/queue/ofActors.ts"
-import { type Entry, ofBegunJobs, type Outbox } from "../Outbox.ts"
+import { type Entry, isBuilt, ofBegunJobs, originOf, type Outbox } from "../Outbox.ts"
 import { type Begun, isBegun } from "./lifecycle.ts"
 import { maxJobsPerCall } from "./limits.ts"
-import type { Demand } from "./procedures.ts"
+import type { Demand, OriginTurn } from "./procedures.ts"
 import { leaseOf, type Line, positionOf } from "./Progress.ts"
 
 const index = "jobRounds"
@@ -35,20 +38,20 @@ export const firstIn = (outbox: Outbox, job: string, line: Line, after?: string)
     }),
   )
 
-/** The first job of each actor in a line, once round from an actor on. */
-function* round(outbox: Outbox, job: string, line: Line, after: string): Generator<Begun> {
-  for (let next = firstIn(outbox, job, line, after); next; next = firstIn(outbox, job, line, next.actor)) yield next
-  for (
-    let next = firstIn(outbox, job, line);
-    next && positionOf(next.actor) <= positionOf(after);
-    next = firstIn(outbox, job, line, next.actor)
-  ) {
+/** The first job of each owner, once round from an owner on. */
+function* round(
+  first: (after?: string) => Begun | undefined,
+  ownerOf: (job: Begun) => string,
+  after: string,
+): Generator<Begun> {
+  for (let next = first(after); next; next = first(ownerOf(next))) yield next
+  for (let next = first(); next && positionOf(ownerOf(next)) <= positionOf(after); next = first(ownerOf(next))) {
     yield next
   }
 }
 
-/** The job whose turn it is. The search ends at the first actor that has none running, which is soon. */
-export const nextIn = (
+/** The search ends at the first actor that has none running, which is soon. */
+const nextOfActors = (
   outbox: Outbox,
   job: string,
   line: Line,
@@ -56,12 +59,52 @@ export const nextIn = (
   isFree: (job: Begun) => boolean,
 ): Begun | undefined => {
   let best: { readonly next: Begun; readonly running: number } | undefined
-  for (const next of round(outbox, job, line, after).take(maxJobsPerCall).filter(isFree)) {
+  const first = (after?: string) => firstIn(outbox, job, line, after)
+  for (const next of round(first, ({ actor }) => actor, after).take(maxJobsPerCall).filter(isFree)) {
     const running = Table.count(searched(outbox), { index, prefix: [job, "running", positionOf(next.actor)] })
     if (running === 0) return next
     if (best === undefined || running < best.running) best = { next, running }
   }
   return best?.next
+}
+
+const originOfJob = (job: Begun): string => originOf(job.service, job)
+
+const beganElsewhere = (job: Begun): boolean => originOfJob(job) !== originOf(job.service, { actor: job.actor })
+
+const nextOfOrigins = (
+  outbox: Outbox,
+  job: string,
+  after: string,
+  isFree: (job: Begun) => boolean,
+): Begun | undefined => {
+  if (!isBuilt(outbox, "jobOrigins")) return undefined
+  const first = (after?: string) => {
+    const gt = after === undefined ? undefined : [job, positionOf(after)] as const
+    return begunIn(Table.first(Table.unlocked(outbox), { index: "jobOrigins", prefix: [job], gt }))
+  }
+  return round(first, originOfJob, after).take(maxJobsPerCall).find(isFree)
+}
+
+/** Where a worker stands in both rounds. */
+export interface Standing {
+  /** The actor that has had the last turn. */
+  readonly after: string
+  readonly origins?: OriginTurn
+}
+
+/** The job whose turn it is, and where its worker stands once it has taken that. */
+export const nextIn = (
+  outbox: Outbox,
+  job: string,
+  line: Line,
+  { after, origins }: Standing,
+  isFree: (job: Begun) => boolean,
+): readonly [Begun, Standing] | undefined => {
+  const ofOrigin = origins?.isNext && line === "ready" ? nextOfOrigins(outbox, job, origins.after, isFree) : undefined
+  if (ofOrigin !== undefined) return [ofOrigin, { after, origins: { after: originOfJob(ofOrigin), isNext: false } }]
+  const next = nextOfActors(outbox, job, line, after, isFree)
+  return next && [next, { after: next.actor, origins: { after: origins?.after ?? "", isNext: beganElsewhere(next) } }]
 }
 
 /** Prime suspects go before the others. */

@@ -81,7 +81,7 @@ const early = probe(() => Effect.never)
 inCluster("jobs run, and are listed, while the indexes of an older outbox are still being built", function* () {
   const later = Inbox.send("ann", { after: "1 day" }).Put({ text: "later" })
   yield* run(() => Effect.replicateEffect(later, 300, { discard: true }))
-  const indexes = new Set(["jobStates", "jobRounds", "jobLosses", "jobIds", "jobNames"])
+  const indexes = new Set(["jobStates", "jobRounds", "jobOrigins", "jobLosses", "jobIds", "jobNames"])
   const stalled = vi.spyOn(Upkeep.prototype, "next").mockImplementation(function (this: Upkeep) {
     if (stalled.mock.calls.length > 1) return undefined
     return void this.invalidateIndexes({ service: "Room", table: "state.system.outbox", indexes })

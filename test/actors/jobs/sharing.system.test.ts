@@ -5,7 +5,7 @@ import { Rpc, RpcGroup } from "effect/rpc"
 import { Actor, ReplicatedClient } from "@synod/synod"
 import { TestCluster } from "@synod/synod/testing"
 import { bucketOf } from "../../../src/model/Partition.ts"
-import { hall, inCluster, textsOf } from "../fixture.ts"
+import { hall, inCluster, Room, run, script, textsOf } from "../fixture.ts"
 import { probe, reporting, startProcess, untaken } from "./fixture.ts"
 
 const texts = (name: string, count: number) => Arr.makeBy(count, (at) => `${name}${at}`)
@@ -93,3 +93,26 @@ inCluster("an error that cannot be printed is retried like any other", function*
   yield* Effect.andThen(odd.enqueue(["a"]), Effect.sleep("3 seconds"))
   expect(yield* textsOf("ann")).toEqual(["a: done"])
 }, { services: reporting(odd.job) })
+
+const mailed = probe(() => Effect.sleep("100 millis"), { concurrency: 2 })
+const askToMail = (name: string) => Room.send({ ...hall, name }).Run(script(() => mailed.job.enqueue(name)))
+const fromEach = (name: string, count: number) =>
+  run(() => Effect.forEach(texts(name, count), askToMail, { discard: true }), { ...hall, name })
+
+inCluster("the jobs of a small fan-out, and those of a single actor, pass those of a large one", function* () {
+  yield* Effect.andThen(fromEach("large", 200), Effect.sleep("1 second"))
+  yield* Effect.andThen(fromEach("small", 3), mailed.enqueue(texts("single", 3)))
+  yield* Effect.sleep("2 seconds")
+  expect([ends(mailed.events, "small"), ends(mailed.events, "single")]).toEqual([3, 3])
+  yield* Effect.sleep("12 seconds")
+  expect(ends(mailed.events)).toBe(206)
+}, { services: reporting(mailed.job) })
+
+const gathered = probe(() => Effect.sleep("100 millis"), { concurrency: 2 })
+inCluster("an actor whose jobs have begun at many others does not keep another waiting", function* () {
+  const ask = (text: string) => Room.send(hall).Run(script(() => gathered.job.enqueue(text)))
+  yield* Effect.forEach(texts("busy", 100), (name) => run(() => ask(name), { ...hall, name }), { concurrency: 100 })
+  yield* gathered.enqueue(texts("single", 5), {}, { ...hall, name: "attic" })
+  yield* Effect.sleep("1500 millis")
+  expect(ends(gathered.events, "single")).toBe(5)
+}, { services: reporting(gathered.job) })
