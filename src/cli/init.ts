@@ -99,6 +99,18 @@ echo SYNOD_CLUSTER=synod-2 >> .env
 docker compose up --wait`),
 ]
 
+/** What a coding agent must know first. `manual` is the directory of the pages. */
+const forAgents = (manual: string): string =>
+  `# Working on this project
+
+It uses Synod and Effect 4, and both may differ from what you know. Read the manual in \`${manual}\` before you write code. Begin with
+\`tutorial.md\` and \`actors.md\`; \`README.md\` there lists the other pages.
+
+- A handler cannot wait. Use a message to reach another actor, a timer for later work, and a job for anything outside the cluster.
+- Stored data outlives the code. Read \`changing-a-service.md\` before you change a name, a key or a Schema.
+- After each change, run the tests and check the types. This project's README has the commands.
+`
+
 const common = (name: string, image: Containers.Image, ...paragraphs: ReadonlyArray<string>): Files => ({
   "README.md": [
     `# ${name}\n`,
@@ -140,11 +152,13 @@ const withTarball = (name: string): Starter => {
     devDependencies: { "@types/node": "24.19.3", typescript: "7.1.2" },
   }
   const onDeno = lines(tasks.map(([, , onDeno, does]) => [onDeno, does]))
+  const manual = "node_modules/@synod/synod/docs"
   return {
     commands,
     files: {
       "package.json": json(manifest),
       "tsconfig.json": json({ compilerOptions }),
+      "AGENTS.md": forAgents(manual),
       ...common(
         name,
         Containers.onNode,
@@ -152,7 +166,7 @@ const withTarball = (name: string): Starter => {
         block(commands),
         "On Deno, after `npm install`:\n",
         block(onDeno),
-        "The manual is in `node_modules/@synod/synod/docs`.\n",
+        `The manual is in \`${manual}\`.\n`,
       ),
     },
   }
@@ -170,7 +184,11 @@ const withClone = (name: string, clone: string): Starter => {
     `The manual is in \`${clone}/docs\`. For Node, run \`synod init\` from the tarball, as \`installing.md\` there says.\n`
   return {
     commands,
-    files: { "deno.json": json(config), ...common(name, Containers.onDeno(clone), block(commands), manual) },
+    files: {
+      "deno.json": json(config),
+      "AGENTS.md": forAgents(`${clone}/docs`),
+      ...common(name, Containers.onDeno(clone), block(commands), manual),
+    },
   }
 }
 

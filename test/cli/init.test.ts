@@ -14,13 +14,23 @@ it("writes a project that links this clone, and says how to run it", async () =>
   const directory = `${temporaryDirectory()}/new/shop`
   expect(await command("init", directory)).toMatchObject({ code: 0, out: expect.stringContaining("deno task start") })
   expect(readdirSync(directory).toSorted().join(" ")).toBe(
-    ".dockerignore .env .gitignore Dockerfile README.md client.ts compose.yaml deno.json main.ts service.test.ts service.ts",
+    ".dockerignore .env .gitignore AGENTS.md Dockerfile README.md client.ts compose.yaml deno.json main.ts service.test.ts service.ts",
   )
   expect(statSync(`${directory}/.env`).mode & 0o777).toBe(0o600)
   // Compose takes a shorter name for a drive, and then mounts no named volume.
   expect(new Set(readFileSync(`${directory}/compose.yaml`, "utf8").match(/"[\w-]{2,}:\/data"/g)).size).toBe(3)
   const { links: [clone] } = JSON.parse(readFileSync(`${directory}/deno.json`, "utf8"))
   expect(resolve(directory, clone)).toBe(resolve("."))
+})
+
+it("points coding agents to pages of the manual that exist", async () => {
+  const directory = temporaryDirectory()
+  await command("init", directory)
+  const text = readFileSync(`${directory}/AGENTS.md`, "utf8")
+  const [, manual = ""] = /manual in `(.*?)`/.exec(text) ?? []
+  const pages = text.match(/[\w-]+\.md/g) ?? []
+  expect(pages).toContain("tutorial.md")
+  expect(readdirSync(resolve(directory, manual))).toEqual(expect.arrayContaining(pages))
 })
 
 it("takes an empty directory, but refuses one that is not, and a file", async () => {
