@@ -8,6 +8,7 @@ import { parseEnv } from "node:util"
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest"
 import { addressesAt, execute, follow, freePorts, run, temporaryDirectory } from "./cli/program.ts"
 import { blocksOf } from "./manual/page.ts"
+import { followTutorial } from "./manual/tutorial.ts"
 
 const project = mkdtempSync(join(tmpdir(), "synod-package-"))
 /** Node 24 is installed beside the package, and comes first. */
@@ -164,6 +165,13 @@ describe("the project of synod init", () => {
       expect(await node.stop("SIGTERM")).toBe(130)
     }
   })
+})
+
+it.each(["Node", "Deno"] as const)("the tutorial works step by step on %s", async (runtime) => {
+  const cwd = `${temporaryDirectory()}/auctions`
+  expect(await execute("synod", ["init", cwd], { cwd: project, env })).toMatchObject({ code: 0, err: "" })
+  symlinkSync(`${project}/node_modules`, `${cwd}/node_modules`)
+  await followTutorial(runtime, { cwd, env })
 })
 
 it("on the oldest Node and Effect that it allows, a user's program serves workflows and a failing job", async () => {

@@ -192,7 +192,7 @@ export interface Booted extends Running {
 }
 
 /** The leader, if the latest log lines of all nodes agree on it. */
-const leaderOfAll = (lines: ReadonlyArray<string>): string | undefined => {
+export const leaderOfAll = (lines: ReadonlyArray<string>): string | undefined => {
   const reigns = ["a", "b", "c"].map((node) => {
     const line = lines.findLast((line) => line.startsWith(`${node} │`) && /leads, |follows |no leader$/.test(line))
     return / (\d+\.\w)$/.exec(line ?? "")?.[1]
