@@ -131,6 +131,13 @@ inCluster("purges the backlog of one actor, and leaves its timers and the messag
   expect(yield* textsOf("a")).toEqual([])
 }, { services: broken().services })
 
+inCluster("a purge takes the fields of a key in any order, but no key with other fields", function* () {
+  yield* send("a", "no", "bug")
+  expect(yield* said(Messages.purge("Room", '{"name":"hall","team":"acme","floor":1}', true), true))
+    .toContain('{"discarded":0}')
+  expect(yield* said(Messages.purge("Room", '{"name":"hall","team":"acme"}', true), true)).toEqual(['{"discarded":2}'])
+}, { services: broken().services })
+
 inCluster("a purge ends an actor that keeps sending to itself", function* () {
   let steps = 0
   const step: { script: number } = script((room) =>

@@ -261,12 +261,22 @@ export const discard = Effect.fnUntraced(function* (only: string | undefined, id
   yield* print({ discarded: 1 }, `the ${kindOf(entry)} is discarded${more}`)
 })
 
+const parseJson = Schema.decodeOption(Schema.fromJsonString(Schema.Json))
+
+/** The fields of a type's keys, in their stored order. Any of its entries shows them. */
+const fieldsOfKeys = Effect.fnUntraced(function* (keeper: Keeper) {
+  const { rows: [entry] } = yield* (yield* clientOf(keeper))._messages({ limit: 1, onlyFaulty: false })
+  const key = entry && Option.getOrUndefined(parseJson(entry.actor))
+  return Predicate.isObject(key) ? Object.keys(key) : []
+})
+
 /** The stored texts that a typed key may mean. The keys of one type are all strings or none is, so only one can match. */
-const textsOfKey = (typed: string): ReadonlyArray<string> =>
-  Option.match(Schema.decodeOption(Schema.fromJsonString(Schema.Json))(typed), {
-    onNone: () => [JSON.stringify(typed)],
-    onSome: (key) => Predicate.isString(key) ? [JSON.stringify(key)] : [JSON.stringify(key), JSON.stringify(typed)],
-  })
+const textsOfKey = Effect.fnUntraced(function* (keeper: Keeper, typed: string) {
+  const key = Option.getOrElse(parseJson(typed), () => typed)
+  if (Predicate.isString(key)) return [JSON.stringify(key)]
+  const order = Predicate.isObject(key) ? [...yield* fieldsOfKeys(keeper), ...Object.keys(key)] : undefined
+  return [JSON.stringify(key, order), JSON.stringify(typed)]
+})
 
 /** A purge gives up once it has deleted so many more than it found at its start. */
 const maxGrowth = 100_000
@@ -277,8 +287,12 @@ interface Backlog extends Keeper {
   readonly size: number
 }
 
-const backlogOf = Effect.fnUntraced(function* (keeper: Keeper, actor: string) {
-  return { ...keeper, actor, size: yield* (yield* clientOf(keeper))._backlog({ actor }) } satisfies Backlog
+const backlogsOf = Effect.fnUntraced(function* (keeper: Keeper, typedKey: string) {
+  const { _backlog } = yield* clientOf(keeper)
+  return yield* Effect.forEach(
+    yield* textsOfKey(keeper, typedKey),
+    (actor) => Effect.map(_backlog({ actor }), (size): Backlog => ({ ...keeper, actor, size })),
+  )
 })
 
 const purgeAt = Effect.fnUntraced(function* ({ actor, size, ...keeper }: Backlog) {
@@ -295,8 +309,8 @@ const purgeAt = Effect.fnUntraced(function* ({ actor, size, ...keeper }: Backlog
 export const purge = Effect.fnUntraced(function* (type: string, sender: string, isAgreed: boolean) {
   const { lack, types } = yield* typesOf(type)
   if (lack !== undefined) return yield* Effect.fail(lack)
-  const all = yield* Effect.forEach(Arr.cartesian(types, textsOfKey(sender)), (pair) => backlogOf(...pair))
-  const backlogs = all.filter(({ size }) => size > 0)
+  const all = yield* Effect.forEach(types, (keeper) => backlogsOf(keeper, sender))
+  const backlogs = all.flat().filter(({ size }) => size > 0)
   if (backlogs.length === 0) {
     yield* print({ discarded: 0 }, "no message or job of that actor waits, so nothing was deleted")
     return yield* printError('Write the key of the sender as "synod messages show" prints it, without its type.')
