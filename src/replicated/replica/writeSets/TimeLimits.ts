@@ -9,7 +9,7 @@
  *
  * @module
  */
-import { Option } from "effect"
+import { Effect, Option } from "effect"
 import { Recent } from "../../../internal/Recent.ts"
 import { withPromises } from "../../../internal/time/microtasks.ts"
 import { exempt } from "../../../internal/time/stalls.ts"
@@ -32,6 +32,9 @@ import type { Plan, Slice, Timed } from "./Slice.ts"
 
 /** A run that is expected to take this long gets a hold at once. */
 const longMs = 0.8 * briefMs
+
+/** The log names a run that has taken this long. It may have moved the lead, and an operator will ask why. */
+const warnedMs = 1000
 
 /** The time that a hold grants to work which has no limit of its own. */
 const unlimitedHoldMs = 30_000
@@ -60,6 +63,12 @@ export interface Hold {
 
 const nameOf = ({ actor, cohort, procedure }: Runnable): string => `${procedure} ${actor} ${cohort}`
 
+const warningOf = ({ actor, procedure }: Runnable, ms: number): string =>
+  `a run of ${procedure}${actor === "" ? "" : ` for ${actor}`} took ${
+    (ms / 1000).toFixed(1)
+  } s, and all other writes waited; ` +
+  "split its work into messages, or move it into a job"
+
 export class TimeLimits {
   hold: Hold | undefined
   /** For the next write set. An overrun matters more than a run that has followed it. */
@@ -68,7 +77,7 @@ export class TimeLimits {
   private readonly knownLong = new Recent<true>(maxOverruns)
   /** The name of the latest run that has got one more try. */
   private excused: string | undefined
-  private readonly with: Pick<Core, "onDefect" | "timers" | "turns"> & { readonly lateStops: LateStops }
+  private readonly with: Pick<Core, "fork" | "onDefect" | "timers" | "turns"> & { readonly lateStops: LateStops }
 
   constructor(dependencies: TimeLimits["with"]) {
     this.with = dependencies
@@ -145,6 +154,7 @@ export class TimeLimits {
     const skipped = run.reason._tag === "Row" && run.reason.row.isSkipped ? nameOfRun(run) : undefined
     if (skipped !== undefined) this.with.turns.futileRuns.note(skipped)
     this.longRun ??= { ...reportOf(runnable, ms), ...skipped !== undefined && { skipped } }
+    if (ms >= warnedMs) this.with.fork(Effect.logWarning(warningOf(runnable, ms)))
   }
 
   private allowedMs(runnable: Runnable): number {
