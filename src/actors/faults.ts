@@ -8,6 +8,7 @@ import { orUnprintable } from "../internal/messageOf.ts"
 import { violated } from "../internal/invariant.ts"
 import * as Table from "../model/Table.ts"
 import type { Stop } from "../replicated/machine/Service.ts"
+import { LogTopic } from "../replicated/machine/telemetry.ts"
 import type { Program } from "../replicated/ReplicatedService.ts"
 import * as limits from "./limits.ts"
 import type { Now } from "./Now.ts"
@@ -75,13 +76,15 @@ export const forRetry = (entry: Outbox.Entry, asNew: boolean): Outbox.Entry => {
   return asNew ? { ...entry, fault: { attempts, error } } : amended(entry, { allowance: "full" })
 }
 
+/** One call can make thousands of entries fail, so the node logs only so many lines for each procedure. */
 export const warn = (
   { actor, kind, procedure, service }: Outbox.Entry,
   problem: string,
   command: "messages" | "queues" = "messages",
 ): Effect.Effect<void> => {
   const start = problem.slice(0, 2 * limits.maxErrorLength)
-  return Effect.logWarning(`the ${kind} ${service}.${procedure} from ${actor} ${start}; see "synod ${command} list"`)
+  const line = `the ${kind} ${service}.${procedure} from ${actor} ${start}; see "synod ${command} list"`
+  return Effect.provideService(Effect.logWarning(line), LogTopic, `warnings about ${service}.${procedure}`)
 }
 
 export const reasonOf = (cause: Cause.Cause<unknown>): string =>

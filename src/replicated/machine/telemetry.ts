@@ -87,6 +87,19 @@ class MirroredSpan extends Tracer.NativeSpan {
 const linksAtNode = (links: ReadonlyArray<Tracer.SpanLink>): ReadonlyArray<Tracer.SpanLink> =>
   links.map((link) => ({ ...link, span: MirroredSpan.atNode(link.span) }))
 
+/** The topic of a handler's lines, if they may come in floods. The node logs only so many of each topic. */
+export const LogTopic: Context.Reference<string | undefined> = Context.Reference<string | undefined>(
+  "@synod/synod/replicated/LogTopic",
+  { defaultValue: () => undefined },
+)
+
+/** Whether the node logs a line with a topic. */
+type Admits = (topic: string, message: string) => boolean
+const Admits = Context.Reference<Admits>("@synod/synod/replicated/Admits", { defaultValue: () => () => true })
+
+const withinBudget = (line: Effect.Effect<void>, topic: string, message: string): Effect.Effect<void> =>
+  Effect.flatMap(Admits, (admits) => admits(topic, message) ? line : Effect.void)
+
 /** The node's own level filters the lines, unless the handler has set one. */
 const loggerOf = (emit: Emit): Logger.Logger<unknown, void> =>
   Logger.make(({ cause, fiber, logLevel, message }) => {
@@ -99,6 +112,8 @@ const loggerOf = (emit: Emit): Logger.Logger<unknown, void> =>
     )
     for (const [label] of fiber.getRef(References.CurrentLogSpans)) line = Effect.withLogSpan(line, label)
     if (minLevel !== "All") line = Effect.provideService(line, References.MinimumLogLevel, minLevel)
+    const topic = fiber.getRef(LogTopic)
+    if (topic !== undefined) line = withinBudget(line, topic, String(message))
     emit(span === undefined ? line : Effect.suspend(() => Effect.withParentSpan(line, MirroredSpan.atNode(span))))
   })
 
@@ -172,9 +187,12 @@ export const makeTelemetrySink = (
   origin: string,
   services: Context.Context<never>,
   safely: (task: () => void) => void,
+  admits: Admits,
 ): TelemetrySink => {
   // A fiber that yields would be overtaken by the next one.
-  const runFork = Effect.runForkWith(Context.add(services, Scheduler.PreventSchedulerYield, true))
+  const runFork = Effect.runForkWith(
+    services.pipe(Context.add(Scheduler.PreventSchedulerYield, true), Context.add(Admits, admits)),
+  )
   const guarded = Effect.catchCause((cause) => Effect.logWarning("a handler's log, span or metric is lost", cause))
   return { origin, run: (effect) => safely(() => runFork(guarded(effect))) }
 }

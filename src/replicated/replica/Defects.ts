@@ -3,11 +3,10 @@
  *
  * @module
  */
-import { Clock, Effect, FiberSet, Metric, type Scope } from "effect"
+import { Effect, Metric, type Scope } from "effect"
 import { logSafely } from "../../internal/logging.ts"
 import { textOfDefect } from "../../internal/messageOf.ts"
 import { currentBlame, withBlame } from "../../internal/strays/blame.ts"
-import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { safely } from "../../internal/time/timeLimit.ts"
 import { trimmed } from "../../internal/trimmed.ts"
 import { RowDefect } from "../machine/DueWork.ts"
@@ -16,6 +15,7 @@ import { maxDueRowsPerBatch } from "../machine/limits.ts"
 import { shortenDefect } from "../machine/longDefects.ts"
 import type { ServiceInstance } from "../machine/ServiceInstance.ts"
 import type { FailedRows } from "./FailedRows.ts"
+import { makeLogBudget } from "./LogBudget.ts"
 
 const counted = (where: string): Metric.Counter<number> =>
   Metric.counter("synod_service_defects_total", {
@@ -27,53 +27,23 @@ const counted = (where: string): Metric.Counter<number> =>
 /** Reports a defect, and what came of it. By default it changed nothing. */
 export type Report = (where: string, defect: unknown, outcome?: string) => void
 
-/** A client may call a procedure that throws in a loop, and choose its message. So each place has a budget of lines. */
-const linesPerPeriod = 10
-const periodMs = 1000
-
-/** The defects of one place within one period. */
-interface Period {
-  readonly untilMs: number
-  readonly logged: Set<string>
-  leftOut: number
-}
-
-/** Counts each defect, and logs each message once per period while the budget lasts. Then says how many it left out. */
+/** Counts each defect, and logs it if the budget of its place allows. */
 export const make: (failedRows: FailedRows) => Effect.Effect<Report, never, Scope.Scope> = Effect.fnUntraced(
   function* (failedRows) {
     const context = yield* Effect.context<never>()
-    const clock = yield* Clock.Clock
     const run = Effect.runForkWith(context)
-    const runScoped = yield* FiberSet.makeRuntime()
+    const admits = yield* makeLogBudget
     // With a series from the start, the sum of all rises at the first defect too.
     counted("").updateUnsafe(0, context)
-    const periods = new Map<string, Period>()
-    const periodOf = (where: string, nowMs: number): Period => {
-      const latest = periods.get(where)
-      if (latest !== undefined && nowMs < latest.untilMs) return latest
-      const period = { untilMs: nowMs + periodMs, logged: new Set<string>(), leftOut: 0 }
-      periods.set(where, period)
-      return period
-    }
     const report: Report = (where, thrown, outcome = "which changed nothing") => {
       if (RowDefect.is(thrown)) failedRows.note(thrown)
       const defect = shortenDefect(trimmed(thrown))
       counted(where).updateUnsafe(1, context)
-      const nowMs = monotonicMs(clock)
-      const period = periodOf(where, nowMs)
       const message = textOfDefect(defect)
-      const hasRoom = period.logged.size < linesPerPeriod && !period.logged.has(message)
-      if (hasRoom && (!RowDefect.is(thrown) || failedRows.takeLine(thrown))) {
-        period.logged.add(message)
-        // Loggers show a tagged error by its fields alone.
-        const told = defect instanceof Error && "_tag" in defect && message !== "" ? `: ${message}` : ""
-        run(logSafely(Effect.logError(`a defect in ${where}, ${outcome}${told}`, defect)))
-      } else if (period.leftOut++ === 0) {
-        const summary = Effect.suspend(() =>
-          Effect.logWarning(`defects in ${where} that were not logged: ${period.leftOut}`)
-        )
-        runScoped(Effect.delay(summary, period.untilMs - nowMs))
-      }
+      if (!admits(`defects in ${where}`, message, () => !RowDefect.is(thrown) || failedRows.takeLine(thrown))) return
+      // Loggers show a tagged error by its fields alone.
+      const told = defect instanceof Error && "_tag" in defect && message !== "" ? `: ${message}` : ""
+      run(logSafely(Effect.logError(`a defect in ${where}, ${outcome}${told}`, defect)))
     }
     return (...reported) => safely(() => report(...reported))
   },

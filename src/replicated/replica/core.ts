@@ -38,6 +38,7 @@ import { makeTelemetrySink } from "../machine/telemetry.ts"
 import { DataVersions } from "./DataVersions.ts"
 import * as Defects from "./Defects.ts"
 import { FailedRows } from "./FailedRows.ts"
+import { makeLogBudget } from "./LogBudget.ts"
 import { MemoryBudget } from "./MemoryBudget.ts"
 import type { Options } from "./options.ts"
 import { TrafficMeter } from "./TrafficMeter.ts"
@@ -156,7 +157,7 @@ export const makeCore: (
       safely(() => fork(Effect.logWarning(`service "${service}" is slow: ${advice}`)))
     const origin = originOf(seed(), log)
     const onChanges: OnChanges = (...change) => watches.changed(...change)
-    const telemetry = makeTelemetrySink(origin, context, safely)
+    const telemetry = makeTelemetrySink(origin, context, safely, yield* makeLogBudget)
     const resources = {
       allowance: budget,
       partition: options.partition,
