@@ -11,13 +11,17 @@ const shared = /^npm:effect@\^\d+\.\d+\.\d+$/
 const isPinned = (specifier: string): boolean => pinned.test(specifier) || shared.test(specifier)
 
 /** With exact versions, a clone installs the same code today and next year. */
-export const pins: Rule = perFile("deno.json pins exact versions", (path) => path === "deno.json", function* (file) {
-  const { imports = {} }: { readonly imports?: Record<string, string> } = JSON.parse(file.text)
-  for (const specifier of Object.values(imports).filter((specifier) => !isPinned(specifier))) {
-    const line = file.text.slice(0, file.text.indexOf(`"${specifier}"`)).split("\n").length
-    yield { line, fault: `imports ${specifier}`, cure: "write npm:name@x.y.z, with one exact version" }
-  }
-})
+export const pins: Rule = perFile(
+  "deno.json pins exact versions",
+  (path) => /(^|\/)deno\.json$/.test(path),
+  function* (file) {
+    const { imports = {} }: { readonly imports?: Record<string, string> } = JSON.parse(file.text)
+    for (const specifier of Object.values(imports).filter((specifier) => !isPinned(specifier))) {
+      const line = file.text.slice(0, file.text.indexOf(`"${specifier}"`)).split("\n").length
+      yield { line, fault: `imports ${specifier}`, cure: "write npm:name@x.y.z, with one exact version" }
+    }
+  },
+)
 
 const read = (tree: ReadonlyArray<File>, path: string) => tree.find((file) => file.path === path)?.text ?? "{}"
 

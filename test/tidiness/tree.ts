@@ -5,7 +5,7 @@ import type { File } from "./rule.ts"
  * The entries of `.gitignore`, and git's own folder. The rules read the disk, so that they can check an unpacked
  * archive too.
  */
-const unread = new Set([".git", "node_modules", "bench/results", "reference"])
+const unread = new Set([".git", "node_modules", "bench/results", "site/node_modules", "site/dist", "site/.pages"])
 
 const pathsUnder = (folder: string): ReadonlyArray<string> =>
   readdirSync(folder, { withFileTypes: true }).flatMap((entry) => {
