@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Array as Arr, Effect, Number, Option, Predicate, Result, Schema, Stream } from "effect"
+import { Effect, Number, Option, Predicate, Result, Schema, Stream } from "effect"
 import { createHash } from "node:crypto"
 import { contractOf } from "../../actors/admin.ts"
 import { leaseOf } from "../../actors/jobs/Progress.ts"
