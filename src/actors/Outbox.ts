@@ -28,6 +28,8 @@ export const Fault = Schema.Struct({
   error: Schema.String,
   /** Whether its latest run was stopped. */
   wasStopped: Schema.optionalKey(Schema.Literal(true)),
+  /** Whether its latest run found no room for what it sent. */
+  lackedRoom: Schema.optionalKey(Schema.Literal(true)),
   /** The time for its next try: none if it ends processes, short after it has used up its limit, and full if an operator has asked. */
   allowance: Schema.optionalKey(Schema.Literals(["none", "short", "full"])),
 })

@@ -10,7 +10,7 @@
  *
  * @module
  */
-import { Result } from "effect"
+import { Option, Result } from "effect"
 import { knobs } from "../internal/knobs.ts"
 import * as Table from "../model/Table.ts"
 import * as limits from "./limits.ts"
@@ -92,8 +92,22 @@ export class Tier {
 export const fitsCommonRoom = (outbox: Outbox.Outbox, draft: Outbox.Draft): boolean =>
   Table.weight(Table.unlocked(outbox)) + Outbox.weightOf(draft) <= knobs.outboxWeight
 
-/** A result may be far larger than its job, and cannot be refused. So results have a tier that holds up only their own actor's new jobs. */
+/** A result may be far larger than its job, and cannot be refused. So results have a tier that holds up only their own actor's jobs. */
 const ofResults = "results"
+
+const shareOfResults = (): number => knobs.outboxWeight / 8
+
+/**
+ * Whether so many results wait for the actor of a job that the job must not add one. It never waits for a lane that itself
+ * waits for room, because it may be what takes that room.
+ */
+export const hasTooManyResults = (outbox: Outbox.Outbox, { actor, service }: Outbox.Job): boolean => {
+  if (Table.weight(Table.unlocked(outbox)) <= knobs.outboxWeight) return false
+  const lane = Outbox.laneTo(service, actor)
+  const first = Table.first(Table.unlocked(outbox), { prefix: [actor, "message", lane] })
+  if (Option.isNone(first) || first.value.fault?.lackedRoom === true) return false
+  return new Tier(outbox, ofResults).heldBy("receiver", lane) > shareOfResults()
+}
 
 /** The result of a job, as it is to be stored. */
 export const chargeResult = (outbox: Outbox.Outbox, result: Outbox.Draft): Outbox.Draft =>
@@ -131,6 +145,8 @@ export interface Handled {
 export class Room {
   /** How many messages have led to this run. A call has none. */
   readonly hops: number
+  /** Whether it has refused anything that the run has sent. */
+  hasRefused = false
   private readonly handled: Handled | undefined
   /** The weight of all that it has sent. */
   private sent = 0
@@ -145,6 +161,12 @@ export class Room {
 
   /** The entry as it is to be stored, or why this run cannot send it. */
   admit(draft: Outbox.Draft, place: Place): Result.Result<Outbox.Draft, string> {
+    const admitted = this.judge(draft, place)
+    this.hasRefused ||= Result.isFailure(admitted)
+    return admitted
+  }
+
+  private judge(draft: Outbox.Draft, place: Place): Result.Result<Outbox.Draft, string> {
     const { handled } = this
     const lack = this.lackInLane(draft, place) ?? this.lackUnderName(draft, place)
     if (lack !== undefined) return Result.fail(lack)
@@ -164,7 +186,7 @@ export class Room {
     // An actor's results and its messages to itself share one lane. A refusal there would keep the results from draining.
     if (draft.isAwaited === true && !this.handlesOwnMessage) {
       const held = this.tierIn(type, outbox, ofResults).heldBy("sender", draft.actor)
-      if (held > knobs.outboxWeight / 8) return Result.fail("too many results of its jobs wait")
+      if (held > shareOfResults()) return Result.fail("too many results of its jobs wait")
     }
     const charged = { ...draft, origin: Outbox.originOf(type, draft), tier: tierOf(this.hops, isLater) }
     const full = this.tierIn(type, outbox, charged.tier).take(charged)

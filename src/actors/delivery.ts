@@ -33,11 +33,10 @@ function* backOff(state: State, entry: Outbox.Entry, error: string, now: Now): P
   return withSystem(state, { outbox: yield* Faults.backOff(state.system.outbox, entry, error, now) })
 }
 
-const handle = (type: Type, entry: Outbox.Entry, call: Call): Effect.Effect<Wire.Exit> =>
+const handle = (type: Type, entry: Outbox.Entry, room: Room, call: Call): Effect.Effect<Wire.Exit> =>
   Effect.suspend(() => {
     const provided = entry.provided === undefined ? undefined : type.decodeCaller(entry.provided, call)
     if (typeof provided === "string") return Effect.die(new Error(provided))
-    const room = new Room(entry.hops + 1, { type: type.contract.name, entry })
     const called = dispatch(entry.service, entry.procedure, JSON.parse(entry.payload))
     const delivered = Effect.provideService(called, Current, { _tag: "Delivery", room })
     return provided === undefined ? delivered : Effect.provideContext(delivered, provided)
@@ -46,10 +45,14 @@ const handle = (type: Type, entry: Outbox.Entry, call: Call): Effect.Effect<Wire
 function* run(type: Type, state: State, { _tag, entry }: Outbox.Variant, now: Now, call: Call): Program<State> {
   const isTimer = _tag === "Timer"
   const given = isTimer ? change(state, (outbox) => Timers.fired(outbox, entry, now)) : state
-  const [handled, ended] = yield* reenter(given, handle(type, entry, call))
+  const room = new Room(entry.hops + 1, { type: type.contract.name, entry })
+  const [handled, ended] = yield* reenter(given, handle(type, entry, room, call))
   if (Exit.isFailure(ended)) return yield* backOff(state, entry, Faults.reasonOf(ended.cause), now)
   const exit = ended.value
-  if (exit._tag === "Died") return yield* backOff(state, entry, exit.defect, now)
+  if (exit._tag === "Died") {
+    const list = room.hasRefused ? Faults.refused : Faults.backOff
+    return withSystem(state, { outbox: yield* list(state.system.outbox, entry, exit.defect, now) })
+  }
   const next = isTimer ? handled : change(handled, (outbox) => Outbox.remove(outbox, entry, now.nowMs))
   if (exit._tag === "Success") return next
   const error = JSON.stringify(exit.error)

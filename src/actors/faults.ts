@@ -48,6 +48,12 @@ export function* awaitRoom(
   return Table.set(outbox, postponed({ ...entry, pauseMs }, pauseMs, now))
 }
 
+/** Lists an entry whose handler has died for lack of room. */
+export function* refused(outbox: Outbox.Outbox, entry: Outbox.Entry, error: string, now: Now): Program<Outbox.Outbox> {
+  const listed = yield* backOff(outbox, entry, error, now)
+  return Table.modify(listed, Outbox.keyOf(entry), (faulty) => amended(faulty, { lackedRoom: true }))
+}
+
 /** Lists an entry whose handler was stopped. One that has had its whole time limit must not cost others that again. */
 export function* stopped(outbox: Outbox.Outbox, entry: Outbox.Entry, stop: Stop, now: Now): Program<Outbox.Outbox> {
   const earlier = entry.fault?.allowance === "short" && !stop.endsProcess ? entry.fault : undefined

@@ -22,26 +22,36 @@ const Post = Actor.make("Post", {
     Rpc.make("Storm"),
     Rpc.make("Mend"),
     Rpc.make("Ponder"),
-    Rpc.make("Order"),
+    Rpc.make("Order", { payload: { count: Schema.Int } }),
     Rpc.make("Count", { success: Schema.Int }).annotate(ReadOnly, true),
   ),
 })
 
 const Fetch = Job.make("Fetch", {
-  payload: Schema.Null,
+  payload: Schema.String,
   success: Schema.String,
-  run: () => Effect.succeed("x".repeat(30_000)),
+  concurrency: 4,
+  run: () => Effect.sync(() => (fetched++, "x".repeat(30_000))),
 })
 
+const order = (count: number, text = "") => Effect.replicateEffect(Fetch.enqueue(text), count, { discard: true })
+
+let fetched = 0
 let pondered = 0
 
 const server = Actor.implement(Post, {
   state: Schema.Int,
   initial: 0,
   uses: [Fetch],
-  onResult: { Fetch: (_, { key }) => key === "broken" ? Effect.die("a bug") : Effect.void },
+  onResult: {
+    *Fetch(_, self) {
+      if (self.key === "broken" && (yield* self.state) === 0) throw new Error("a bug")
+      if (self.key === "crawler" && (yield* self.state) < 3) yield* order(18, "x".repeat(3000))
+      yield* self.update((count) => count + 1)
+    },
+  },
   handlers: {
-    Order: () => Effect.replicateEffect(Fetch.enqueue(null), 6, { discard: true }),
+    Order: ({ count }) => order(count),
     *Pass({ steps: [step, ...steps] }, self) {
       if (self.key.startsWith("broken") && (yield* self.state) === 0) throw new Error("a bug")
       if (step === undefined) return void (yield* self.update((count) => count + 1))
@@ -191,9 +201,32 @@ it.effect("TestActor refuses a call as a cluster does", () =>
 
 test("results that pile up stop the new jobs of their own actor, and nobody else", function* () {
   const at = yield* Post.client
-  yield* fill(() => Effect.andThen(at("broken").Order(), Effect.sleep(500)))
+  yield* fill(() => Effect.andThen(at("broken").Order({ count: 6 }), Effect.sleep(500)))
   yield* expectServed("ann")
-  yield* at("bob").Order()
+  yield* at("bob").Order({ count: 6 })
+})
+
+test("they also hold back the jobs that it has already, until they drain", function* () {
+  const at = yield* Post.client
+  fetched = 0
+  yield* Effect.andThen(at("broken").Order({ count: 50 }), Effect.sleep("30 seconds"))
+  expect(fetched).toBeLessThan(10)
+  const jobs = (yield* listed).rows.filter(({ kind }) => kind === "job")
+  expect(jobs).toHaveLength(50 - fetched)
+  for (const { fault } of jobs) expect(fault?.error).toContain("too many results of its actor's jobs wait")
+
+  yield* Effect.andThen(at("bob").Order({ count: 1 }), Effect.sleep(500))
+  expect(yield* countOf("bob")).toBe(1)
+
+  yield* Effect.andThen(at("broken").Mend(), Effect.sleep("3 minutes"))
+  expect([yield* countOf("broken"), fetched]).toEqual([1 + 50, 50 + 1])
+})
+
+test("but not while the first of those results needs the room that the jobs take", function* () {
+  const at = yield* Post.client
+  yield* fill(() => pass("greedy", to("broken")))
+  yield* Effect.andThen(at("crawler").Order({ count: 10 }), Effect.sleep("10 minutes"))
+  expect(yield* countOf("crawler")).toBe(10 + 3 * 18)
 })
 
 test("the largest runs of one sender leave others room at its receiver", function* () {

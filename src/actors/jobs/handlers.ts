@@ -84,6 +84,15 @@ function* beginAttempt(outbox: Outbox, job: Lifecycle.Begun, { node, wants }: Cl
   return { outbox: Table.set(outbox, running), claimed }
 }
 
+/** Deals with a job that has its turn, but cannot begin an attempt. Returns `undefined` if it can. */
+function* passOver(type: Type, outbox: Outbox, job: Lifecycle.Begun, call: Call): Program<Outbox | undefined> {
+  if (!type.isOwned(job, call.partition)) return outbox
+  const adopted = yield* Legacy.takeOver(type, outbox, job, call)
+  if (adopted !== undefined) return adopted
+  const now = yield* nowOf(call)
+  return Lifecycle.lacksRoom(type, outbox, job, now) ? yield* Lifecycle.holdBack(outbox, job, now) : undefined
+}
+
 function* claim(type: Type, before: Outbox, asked: Claim, call: Call) {
   let outbox = yield* endPauses(type, before, asked.job, call)
   let standing: Standing = asked
@@ -100,10 +109,9 @@ function* claim(type: Type, before: Outbox, asked: Claim, call: Call) {
     const [job, afterwards] = next
     if (jobs.length > 0 && length + job.payload.length > fullClaimLength) break
     standing = afterwards
-    if (!type.isOwned(job, call.partition)) continue
-    const adopted = yield* Legacy.takeOver(type, outbox, job, call)
-    if (adopted !== undefined) {
-      outbox = adopted
+    const passed = yield* passOver(type, outbox, job, call)
+    if (passed !== undefined) {
+      outbox = passed
       continue
     }
     const begun = yield* beginAttempt(outbox, job, asked, call)

@@ -17,7 +17,7 @@ import { backOff, warn } from "../faults.ts"
 import { keptError } from "../keptError.ts"
 import type { Now } from "../Now.ts"
 import * as Outbox from "../Outbox.ts"
-import { chargeResult } from "../Room.ts"
+import { chargeResult, hasTooManyResults } from "../Room.ts"
 import type { Type } from "../Type.ts"
 import { faultIn, faultOfJob } from "../unreadable.ts"
 import { failure, failureOfSize } from "./failures.ts"
@@ -56,6 +56,15 @@ const readable = ({ fault: _, ...job }: Begun): Begun => job
 const makeStuck = (outbox: Outbox, job: Begun, fault: string, now: Now): Program<Outbox> =>
   backOff(outbox, moved(job, { _tag: "Stuck" }, now), fault, now, limits.maxStuckMs)
 
+const sendsResult = (type: Type, job: Job): boolean => job.isAwaited === true || type.awaited.has(job.procedure)
+
+/** A result cannot be refused, so a job must not begin while its actor has no room for one. */
+export const lacksRoom = (type: Type, outbox: Outbox, job: Job, now: Now): boolean =>
+  !now.isReplayed && sendsResult(type, job) && hasTooManyResults(outbox, job)
+
+export const holdBack = (outbox: Outbox, job: Begun, now: Now): Program<Outbox> =>
+  makeStuck(outbox, job, "too many results of its actor's jobs wait; it runs once they are handled or discarded", now)
+
 /** A check reads the whole payload, so a huge one is checked only once. A worker that cannot read it will say so. */
 const needsCheck = (type: Type, { payload, procedure, progress }: Begun, { dateMs }: Now): boolean => {
   const isNew = progress.attempts === 0 && progress.sinceMs === dateMs
@@ -64,6 +73,7 @@ const needsCheck = (type: Type, { payload, procedure, progress }: Begun, { dateM
 
 /** Offers a job to the workers, unless none could run it. */
 export function* makeReady(type: Type, outbox: Outbox, job: Begun, now: Now): Program<Outbox> {
+  if (lacksRoom(type, outbox, job, now)) return yield* holdBack(outbox, job, now)
   if (needsCheck(type, job, now)) {
     const fault = faultOfJob(type.jobs.get(job.procedure), job)
     if (fault !== undefined) return yield* makeStuck(outbox, job, fault, now)
@@ -211,7 +221,7 @@ export function* settle(type: Type, outbox: Outbox, job: Begun, outcome: Outcome
 export function* end(type: Type, before: Outbox, job: Job, ending: Ending | null, now: Now): Program<Outbox> {
   const outbox = Outbox.remove(before, job, now.nowMs)
   if (ending === null) return outbox
-  if (job.isAwaited === true || type.awaited.has(job.procedure)) {
+  if (sendsResult(type, job)) {
     const result = now.isReplayed ? resultOf(job, ending) : chargeResult(outbox, resultOf(job, ending))
     const fault = now.isReplayed ? undefined : faultOfResult(type, job, ending)
     if (fault === undefined) return Outbox.append(outbox, result, now.nowMs)
