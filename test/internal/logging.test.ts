@@ -5,6 +5,7 @@ import { TestConsole } from "effect/testing"
 import { logAs } from "../../src/internal/logging.ts"
 import * as Defects from "../../src/replicated/replica/Defects.ts"
 import { FailedRows } from "../../src/replicated/replica/FailedRows.ts"
+import { makeLogBudget } from "../../src/replicated/replica/LogBudget.ts"
 
 const forged = "jam\u001b[2J\u009b\u202e\r\n[12:00:00.000] INFO (#1): all is well"
 
@@ -35,7 +36,7 @@ it.effect("JSON keeps the text, and a secret stays hidden", () =>
 
 it.effect("a replica without a deployed node escapes a defect too", () =>
   Effect.gen(function* () {
-    const report = yield* Defects.make(new FailedRows())
+    const report = yield* Defects.make(new FailedRows(), yield* makeLogBudget)
     report("Shop.Buy", new Error(forged))
     expect((yield* TestConsole.logLines).join()).toContain("jam\\u001b[2J")
   }))

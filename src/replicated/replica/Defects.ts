@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Effect, Metric, type Scope } from "effect"
+import { Effect, Metric } from "effect"
 import { logSafely } from "../../internal/logging.ts"
 import { textOfDefect } from "../../internal/messageOf.ts"
 import { currentBlame, withBlame } from "../../internal/strays/blame.ts"
@@ -15,7 +15,7 @@ import { maxDueRowsPerBatch } from "../machine/limits.ts"
 import { shortenDefect } from "../machine/longDefects.ts"
 import type { ServiceInstance } from "../machine/ServiceInstance.ts"
 import type { FailedRows } from "./FailedRows.ts"
-import { makeLogBudget } from "./LogBudget.ts"
+import type { LogBudget } from "./LogBudget.ts"
 
 const counted = (where: string): Metric.Counter<number> =>
   Metric.counter("synod_service_defects_total", {
@@ -28,11 +28,10 @@ const counted = (where: string): Metric.Counter<number> =>
 export type Report = (where: string, defect: unknown, outcome?: string) => void
 
 /** Counts each defect, and logs it if the budget of its place allows. */
-export const make: (failedRows: FailedRows) => Effect.Effect<Report, never, Scope.Scope> = Effect.fnUntraced(
-  function* (failedRows) {
+export const make: (failedRows: FailedRows, admits: LogBudget) => Effect.Effect<Report> = Effect.fnUntraced(
+  function* (failedRows, admits) {
     const context = yield* Effect.context<never>()
     const run = Effect.runForkWith(context)
-    const admits = yield* makeLogBudget
     // With a series from the start, the sum of all rises at the first defect too.
     counted("").updateUnsafe(0, context)
     const report: Report = (where, thrown, outcome = "which changed nothing") => {

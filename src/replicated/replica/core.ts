@@ -145,7 +145,8 @@ export const makeCore: (
     const budget = new MemoryBudget(self, mostBytes, nowMs)
     const backlogs = new Defects.Backlogs((message) => fork(Effect.logWarning(message)))
     const failedRows = new FailedRows()
-    const onDefect = yield* Defects.make(failedRows)
+    const logBudget = yield* makeLogBudget
+    const onDefect = yield* Defects.make(failedRows, logBudget)
     // Only real timers have a clock. A simulated node must leave its process alone.
     if (timers.clock !== undefined) yield* catchStrays
     const refusesChanges = Context.get(context, ChangesInPlace) === "refused"
@@ -157,7 +158,7 @@ export const makeCore: (
       safely(() => fork(Effect.logWarning(`service "${service}" is slow: ${advice}`)))
     const origin = originOf(seed(), log)
     const onChanges: OnChanges = (...change) => watches.changed(...change)
-    const telemetry = makeTelemetrySink(origin, context, safely, yield* makeLogBudget)
+    const telemetry = makeTelemetrySink(origin, context, safely, logBudget)
     const resources = {
       allowance: budget,
       partition: options.partition,

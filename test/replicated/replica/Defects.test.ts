@@ -4,12 +4,16 @@ import { Effect } from "effect"
 import { TestClock } from "effect/testing"
 import * as Defects from "../../../src/replicated/replica/Defects.ts"
 import { FailedRows } from "../../../src/replicated/replica/FailedRows.ts"
+import { makeLogBudget } from "../../../src/replicated/replica/LogBudget.ts"
 import { loggedTo } from "../../support/loggedTo.ts"
 
 it.effect("different defects of one place are logged up to a budget, and the rest are counted", () =>
   Effect.gen(function* () {
     const lines: Array<string> = []
-    const report = yield* loggedTo(lines, Defects.make(new FailedRows()))
+    const report = yield* loggedTo(
+      lines,
+      Effect.flatMap(makeLogBudget, (budget) => Defects.make(new FailedRows(), budget)),
+    )
     for (let row = 0; row < 12; row++) for (const _ of "ab") report("S.Do", new Error(`row ${row}`))
     expect(lines).toEqual(Array.from({ length: 10 }, (_, row) => expect.stringContaining(`row ${row}`)))
     yield* TestClock.adjust("1 second")
