@@ -98,8 +98,8 @@ const ofResults = "results"
 const shareOfResults = (): number => knobs.outboxWeight / 8
 
 /**
- * Whether so many results wait for the actor of a job that the job must not add one. It never waits for a lane that itself
- * waits for room, because it may be what takes that room.
+ * Whether a job must wait until its actor has handled more results. If their handler has found no room, the job must run instead,
+ * because that may be the only way to free some.
  */
 export const hasTooManyResults = (outbox: Outbox.Outbox, { actor, service }: Outbox.Job): boolean => {
   if (Table.weight(Table.unlocked(outbox)) <= knobs.outboxWeight) return false
@@ -161,12 +161,12 @@ export class Room {
 
   /** The entry as it is to be stored, or why this run cannot send it. */
   admit(draft: Outbox.Draft, place: Place): Result.Result<Outbox.Draft, string> {
-    const admitted = this.judge(draft, place)
+    const admitted = this.findRoom(draft, place)
     this.hasRefused ||= Result.isFailure(admitted)
     return admitted
   }
 
-  private judge(draft: Outbox.Draft, place: Place): Result.Result<Outbox.Draft, string> {
+  private findRoom(draft: Outbox.Draft, place: Place): Result.Result<Outbox.Draft, string> {
     const { handled } = this
     const lack = this.lackInLane(draft, place) ?? this.lackUnderName(draft, place)
     if (lack !== undefined) return Result.fail(lack)

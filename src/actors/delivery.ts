@@ -50,8 +50,8 @@ function* run(type: Type, state: State, { _tag, entry }: Outbox.Variant, now: No
   if (Exit.isFailure(ended)) return yield* backOff(state, entry, Faults.reasonOf(ended.cause), now)
   const exit = ended.value
   if (exit._tag === "Died") {
-    const list = room.hasRefused ? Faults.refused : Faults.backOff
-    return withSystem(state, { outbox: yield* list(state.system.outbox, entry, exit.defect, now) })
+    const listAsFaulty = room.hasRefused ? Faults.refused : Faults.backOff
+    return withSystem(state, { outbox: yield* listAsFaulty(state.system.outbox, entry, exit.defect, now) })
   }
   const next = isTimer ? handled : change(handled, (outbox) => Outbox.remove(outbox, entry, now.nowMs))
   if (exit._tag === "Success") return next

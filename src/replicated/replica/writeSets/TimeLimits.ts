@@ -63,11 +63,11 @@ export interface Hold {
 
 const nameOf = ({ actor, cohort, procedure }: Runnable): string => `${procedure} ${actor} ${cohort}`
 
-const warningOf = ({ actor, procedure }: Runnable, ms: number): string =>
-  `a run of ${procedure}${actor === "" ? "" : ` for ${actor}`} took ${
-    (ms / 1000).toFixed(1)
-  } s, and all other writes waited; ` +
-  "split its work into messages, or move it into a job"
+const warningOf = ({ actor, procedure }: Runnable, ms: number): string => {
+  const run = actor === "" ? procedure : `${procedure} for ${actor}`
+  const cure = "split its work into messages, or move it into a job"
+  return `a run of ${run} took ${(ms / 1000).toFixed(1)} s, and all other writes waited; ${cure}`
+}
 
 export class TimeLimits {
   hold: Hold | undefined
