@@ -15,6 +15,7 @@ import {
   HashMap,
   HashSet,
   Layer,
+  Metric,
   Request,
   RequestResolver,
   Schedule,
@@ -199,6 +200,20 @@ export const privateParts: Record<string, () => unknown> = {
   "Effect: the pairs that Equal is comparing, after a stop": () => {
     const other = { part: 2 }
     assert(!Equal.equals(stoppedIn((value) => Equal.equals(value, other)), other))
+  },
+  "Effect: the attributes that a metric has noted, after a stop": () => {
+    const plain = Metric.counter("stopped")
+    for (const metric of [plain, Metric.withAttributes(plain, { kind: "wrapped" })]) {
+      let attributes = {}
+      stopIn((hang) => {
+        attributes = Context.get(Context.empty(), Metric.CurrentMetricAttributes)
+        Object.defineProperty(attributes, "part", { enumerable: true, configurable: true, get: hang })
+        metric.updateUnsafe(1, Context.empty())
+      })
+      Reflect.deleteProperty(attributes, "part")
+      metric.updateUnsafe(2, Context.empty())
+      assert.equal(metric.valueUnsafe(Context.empty()).count, 2)
+    }
   },
   "Deno: a deserializer that catches a stop": () => {
     const catchStop = makeCatchStop((run) => runInNewContext("run()", { run }))

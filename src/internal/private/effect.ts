@@ -15,6 +15,7 @@ import {
   Hash,
   HashMap,
   type HashSet,
+  Metric,
   Predicate,
   Request,
   RequestResolver,
@@ -297,6 +298,10 @@ const empty = (set: WeakSet<object>): void => {
   Object.assign(set, { add: next.add.bind(next), delete: next.delete.bind(next), has: next.has.bind(next) })
 }
 
+/** A metric notes its attributes before it has found their series, and then never looks again. New attributes make it look. */
+const renewMetricAttributes = (): boolean =>
+  Reflect.deleteProperty(Metric.CurrentMetricAttributes, "~effect/Context/defaultValue")
+
 /** Returns a function that puts all these back as they are now. `host` is `globalThis`. No hash or comparison may be under way. */
 export const markGlobals = (host: object): () => void => {
   const [fiber, stackLength]: ReadonlyArray<unknown> = [
@@ -306,6 +311,7 @@ export const markGlobals = (host: object): () => void => {
   return () => {
     Reflect.set(host, currentFiber, fiber)
     Reflect.set(Error, "stackTraceLimit", stackLength)
+    renewMetricAttributes()
     hashing().forEach(empty)
     for (const path of comparing()) path.length = 0
     // The end of an outermost comparison frees the pairs that it has seen.
