@@ -501,8 +501,8 @@ const hasUncheckedMark = (ast: SchemaAST.AST): boolean => SchemaAST.resolveAt(un
 export const isUnchecked = ({ ast }: Schema.Constraint): boolean => hasUncheckedMark(ast)
 
 /**
- * The annotation for a Schema that stores every value without loss, and whose values nobody mutates. They are not
- * checked.
+ * The annotation for a Schema that stores every value without loss, and whose values nobody mutates or cuts from a much longer
+ * string. They are not checked.
  */
 export const unchecked: { readonly [uncheckedMark]: true } = { [uncheckedMark]: true }
 

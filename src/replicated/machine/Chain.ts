@@ -14,6 +14,7 @@ import { violated } from "../../internal/invariant.ts"
 import { once } from "../../internal/memoize.ts"
 import * as JsonLength from "../../model/JsonLength.ts"
 import { carrying } from "../../model/JsonText.ts"
+import { withQuickNumbers } from "../../runtime/quickNumbers.ts"
 import type { Head } from "./Batch.ts"
 import * as ClusterVersion from "./ClusterVersion.ts"
 import { Compact, type Texts } from "./compactJson.ts"
@@ -87,14 +88,24 @@ export const idOf = ({ number, origin }: Pick<Head, "number" | "origin">): strin
 /** The origin in such an id. */
 export const originIn = (id: string): string => id.slice(0, id.lastIndexOf("."))
 
-const isWriteSet = once(() => Schema.is(compiled(WriteSet)))
+const isWriteSet = once(() => Schema.is(compiled(Schema.make<Schema.Codec<WriteSet>>(withQuickNumbers(WriteSet.ast)))))
 
 const checked = (json: unknown): WriteSet => isWriteSet()(json) ? json : Schema.decodeUnknownSync(WriteSet)(json)
 
-/** The commands of a write set that follows the one with the id `after`. Throws if a follower would refuse it. */
-export const toCommands = (writeSet: WriteSet, after: string, partLength: number): ReadonlyArray<Schema.Json> => {
+/**
+ * The commands of a write set that follows the one with the id `after`. Throws if a follower would refuse it. Strings that its
+ * handlers may have cut from longer ones are detached from those.
+ */
+export const toCommands = (
+  writeSet: WriteSet,
+  after: string,
+  partLength: number,
+  mayHaveSubstrings: boolean = true,
+): ReadonlyArray<Schema.Json> => {
   // Only the key ranges in locks come unchecked from handlers. Everything else has passed a Schema, or was made here.
-  const texts = compact.stringify(writeSet.transactions.length > 0 ? checked(writeSet) : writeSet)
+  const texts = writeSet.transactions.length > 0
+    ? compact.stringify(checked(writeSet))
+    : compact.stringify(writeSet, mayHaveSubstrings)
   const hasMoves = writeSet.services.some(({ moves }) => moves !== undefined)
   const header = `synod ${hasMoves ? ClusterVersion.withMoves : ClusterVersion.withWriteSets} ${
     idOf(writeSet.head)

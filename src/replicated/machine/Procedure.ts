@@ -101,6 +101,8 @@ export interface Compiled {
   /** The services that its handlers may call, by name, with the procedures that it knows of them. */
   readonly uses: ReadonlyMap<string, ReadonlyArray<string>>
   readonly isReentrant: boolean
+  /** Whether its state has the annotation `unchecked`. */
+  readonly isUnchecked: boolean
   readonly hasOnlyFlags: boolean
   readonly mayHaveDeepState: () => boolean
   readonly mayHaveDeepChanges: () => boolean
@@ -278,6 +280,7 @@ const compiled = (service: Any): Compiled => {
     procedures,
     uses: usesOf(service, refuse),
     isReentrant: service.reentrant === true,
+    isUnchecked: Storable.isUnchecked(service.state),
     hasOnlyFlags: service.onlyFlags === true,
     mayHaveDeepState: () => mayNestDeeply(service.state.ast),
     mayHaveDeepChanges: () => mayNestDeeply(changes.ast),

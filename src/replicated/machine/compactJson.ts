@@ -111,21 +111,23 @@ class Writer {
   private readonly strings = new Strings()
   private readonly own: Shapes = new Map()
   private readonly usual: Shapes
+  private readonly detaches: boolean
   private count: number
   /** By the code of a shape, the one that followed it last time. The calls of a batch are much alike. */
   private readonly successors: Array<Known | undefined> = []
   private last = 0
 
-  constructor(usual: Shapes, count: number) {
+  constructor(usual: Shapes, count: number, detaches: boolean) {
     this.usual = usual
     this.count = count
+    this.detaches = detaches
   }
 
   write(value: unknown): void {
     const { strings, tokens } = this
     if (typeof value === "string" && value.length >= minRepeatedLength) {
       // The leader keeps the very strings that its handlers have made, and each new one passes here.
-      const number = strings.note(unshared(value))
+      const number = strings.note(this.detaches ? unshared(value) : value)
       if (number !== undefined) tokens.push(codeOf(repeated, number))
       else if (value.length < minLongLength) tokens.push(value)
       else {
@@ -247,8 +249,9 @@ export class Compact {
     usual.forEach((shape, at) => add(this.shapes, knownOf(at, shape)))
   }
 
-  stringify(json: unknown): Texts {
-    const writer = new Writer(this.shapes, this.usual.length)
+  /** It also `detaches` each string from the one that it may have been cut from. */
+  stringify(json: unknown, detaches: boolean = true): Texts {
+    const writer = new Writer(this.shapes, this.usual.length, detaches)
     writer.write(json)
     return [JSON.stringify(writer.tokens), ...writer.long]
   }

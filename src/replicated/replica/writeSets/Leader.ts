@@ -145,7 +145,7 @@ export class Leader {
     const evaluation = this.evaluate(working, slice, hasUpkeep)
     if (evaluation === undefined) return
     const requests = slice.draft.requests.slice(0, evaluation.answers.length)
-    this.submit({ evaluation, requests, hasUpkeep, isFullOfRows: slice.isFullOfRows }, slice.hadSlowRun)
+    this.submit({ evaluation, requests, hasUpkeep, isFullOfRows: slice.isFullOfRows }, slice)
     if (this.mayRunAhead && agendas.areBehind) this.wake()
   }
 
@@ -222,14 +222,14 @@ export class Leader {
   }
 
   /** Decided is not enough: the chain may still skip the write set. So only failures matter here, and the answers wait for `installed`. */
-  private submit(proposal: Omit<Proposal, "id" | "isAlone" | "sinceMs" | "workedMs">, isSlow = false): void {
+  private submit(proposal: Omit<Proposal, "id" | "isAlone" | "sinceMs" | "workedMs">, slice?: Slice): void {
     const { held, holdsLog, with: { fork, machine, submit, turns } } = this
     const { evaluation, evaluation: { writeSet, writeSet: { holdMs } }, hasUpkeep, isFullOfRows, requests } = proposal
     // A handler may have caught the error of a row that could not be read.
     if (machine.tables?.store.failure !== undefined) throw machine.tables.store.failure
     this.limits.hold = holdMs === undefined ? undefined : { limitMs: holdMs - marginMs, isGranted: false }
     const id = idOf(writeSet.head)
-    const commands = toCommands(writeSet, held.lastId, this.partLength)
+    const commands = toCommands(writeSet, held.lastId, this.partLength, hasUpkeep || slice?.isUnchecked !== true)
     if (commands.length > 1) this.weighsAllUntilMs = turns.nowMs() + weighingMs
     const only = commands.length === 1 && !holdsLog ? commands[0] : undefined
     const isAlone = only === undefined || holdMs !== undefined
@@ -245,7 +245,7 @@ export class Leader {
     })
     const onFailure = (cause: Cause.Cause<ProposeError>) => this.failed(id, cause, only === undefined)
     if (only !== undefined) return submit(only, onFailure)
-    if (isSlow && commands.length > 1) turns.beginSending()
+    if (slice?.hadSlowRun === true && commands.length > 1) turns.beginSending()
     fork(Effect.matchCause(this.proposeUntilDecided(id, commands), { onSuccess: () => {}, onFailure }))
   }
 

@@ -107,6 +107,11 @@ export class Slice implements Pace {
     return this.runs.map(({ runnable }) => runnable.procedure)
   }
 
+  /** Whether all its runs were of services with an `unchecked` state. */
+  get isUnchecked(): boolean {
+    return this.runs.every(({ run }) => run.service.service.isUnchecked)
+  }
+
   /** How long it has run. */
   get elapsedMs(): number {
     return this.with.turns.nowMs() - this.beganMs
