@@ -20,6 +20,7 @@ import type { MachineState } from "./MachineState.ts"
 import { type Obstacle, refusalFor } from "./Obstacle.ts"
 import { effectsOf } from "./partitions/effects.ts"
 import type { Ownership } from "./partitions/Ownership.ts"
+import { removedFromStore } from "./rows/StoredTables.ts"
 import { CutShort, Overrun } from "./Runnable.ts"
 import type { ServiceInstance, ServiceResult } from "./ServiceInstance.ts"
 import type { ServiceRecord } from "./ServiceRecord.ts"
@@ -121,6 +122,11 @@ export class LeaderEvaluator extends Evaluator {
     const patchOf = ([now, before]: readonly [Data, Data]) =>
       now.stored === undefined ? undefined : diff(now.stored, before.stored)
     return this.changes.reduce((sum, change) => sum + lengthOf(patchOf(change)), 0)
+  }
+
+  /** About how many rows the latest run has removed from the disk. */
+  countRemovals(): number {
+    return this.changes.reduce((sum, [now, before]) => sum + removedFromStore(now.stored, before.stored), 0)
   }
 
   /** Call it after a time limit has stopped this evaluator. The cache would keep the rows that it has lent for good. */

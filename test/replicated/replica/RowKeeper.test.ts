@@ -4,6 +4,8 @@ import { Rpc, RpcGroup } from "effect/rpc"
 import { vi } from "vitest"
 import { ReplicatedService, Table } from "@synod/synod"
 import { OnStore } from "../../../src/replicated/machine/rows/OnStore.ts"
+import { StateMachine } from "../../../src/replicated/machine/StateMachine.ts"
+import { Call } from "../../../src/replicated/wire/messages.ts"
 import { MemoryEngine } from "../../../src/storage/rows/Engine.ts"
 import { Stores } from "../../../src/storage/rows/Store.ts"
 import { FaultyRows, plantedFailure } from "../../../src/testing/simulation/FaultyRows.ts"
@@ -66,5 +68,46 @@ world(
       const answer = yield* client.query("Archive.Has", { id: 8 })
       expect(answer).toMatchObject({ _tag: "Unavailable", why: expect.stringContaining(plantedFailure) })
       expect(answer).not.toHaveProperty("isFinal")
+    }),
+)
+
+const Numbers = Table.schema(Schema.Int, { key: (number) => number })
+const Pile = ReplicatedService.make("Pile", {
+  rpcs: RpcGroup.make(Rpc.make("Remove", { payload: { from: Schema.Int, count: Schema.Int } })),
+  state: Numbers,
+  initial: Table.fromIterable(Numbers, Array(5000).keys()),
+  handlers: {
+    *Remove(numbers, { count, from }) {
+      return [Table.removeMany(numbers, Array.from({ length: count }, (_, at) => from + at)), undefined]
+    },
+  },
+})
+
+world(
+  "a write set removes only about a thousand rows from the disk, since a follower must read each",
+  (log) =>
+    Effect.gen(function* () {
+      const rows = { stores: new Stores(new MemoryEngine(Effect.void)), heapLength: 10_000 }
+      const client = yield* scriptedOn(log, { services: [Pile], rows, compactAfterLength: 1e9 })
+      const session = yield* client.open
+      yield* client.call(session, 0, "Pile.Remove", { from: 0, count: 1 })
+      yield* Effect.sleep("1 second")
+      using install = vi.spyOn(StateMachine.prototype, "install")
+      const remove = (at: number) =>
+        client.ask((id) =>
+          Call({
+            id,
+            session,
+            request: at + 1,
+            settled: 0,
+            service: "Pile",
+            procedure: "Remove",
+            payload: { from: 100 * at, count: 100 },
+          })
+        )
+      yield* Effect.forEach(Array(40).keys(), remove, { concurrency: "unbounded" })
+      const calls = install.mock.calls.map(([{ entries }]) => entries)
+      expect(calls.reduce((sum, count) => sum + count)).toBe(40)
+      expect(Math.max(...calls)).toBeLessThanOrEqual(10)
     }),
 )

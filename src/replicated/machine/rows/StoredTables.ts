@@ -18,7 +18,7 @@ import { maxInnerRows } from "../limits.ts"
 import type { ServiceRecord } from "../ServiceRecord.ts"
 import { costOfRow, type Work } from "../snapshot/Work.ts"
 import { tablesWithin } from "../stored/moves.ts"
-import { digestOf, isFlat, rowsWithin, withPart } from "../stored/Stored.ts"
+import { digestOf, isFields, isFlat, rowsWithin, withPart } from "../stored/Stored.ts"
 import { Base, encode, type Progress, RowCache } from "./Base.ts"
 import * as Keys from "./keys.ts"
 import { OnStore } from "./OnStore.ts"
@@ -114,6 +114,21 @@ interface Placed extends Place {
 export const tablesIn = (records: ReadonlyMap<string, ServiceRecord>): ReadonlyArray<Placed> =>
   records.values().flatMap(({ data, name }) => tablesWithin(data.stored).map((one) => ({ service: name, ...one })))
     .toArray()
+
+/** By how many rows a later version of a state has shrunk the tables in a store. */
+export const removedFromStore = (now: Stored | undefined, before: Stored | undefined): number => {
+  if (now === before) return 0
+  if (now instanceof Rows && before instanceof Rows) {
+    return now.contents instanceof OnStore ? Math.max(0, before.size - now.size) : 0
+  }
+  let removed = 0
+  if (isFields(now) && isFields(before)) {
+    for (const name in now) {
+      removed += removedFromStore(now[name], before[name])
+    }
+  }
+  return removed
+}
 
 /** Encoding a huge row would stall the node. */
 const lengthOfRow = (row: Row): number => {

@@ -43,7 +43,7 @@ export interface Timed {
 
 interface Dependencies {
   readonly turns: Turns
-  readonly evaluator: Pick<LeaderEvaluator, "answerLength" | "weighChanges">
+  readonly evaluator: Pick<LeaderEvaluator, "answerLength" | "countRemovals" | "weighChanges">
   /** Whether a recent write set was long. Otherwise light runs are not worth weighing. */
   readonly weighsAll: boolean
   readonly agendas: Agendas
@@ -52,6 +52,9 @@ interface Dependencies {
 
 /** A run that adds so much to the log counts as slow, however quick its handler is. */
 const slowLength = 2 ** 19
+
+/** A follower must read each row that a run removes from the disk. That takes it as long as this much of the log. */
+const removalLength = 512
 
 /** The slices of calls and of due rows together. */
 const wholeBatchMs = 2 * batchSliceMs
@@ -298,10 +301,12 @@ export class Slice implements Pace {
 
   /** The least that a run counts for, given what it adds to the log. Every node must send, store and read that. */
   private logMsOf({ runnable: { limitMs } }: Timed, spentMs: number): number {
-    const { evaluator, weighsAll } = this.with
+    const { evaluator, prefetcher, weighsAll } = this.with
     if (limitMs === Infinity) return 0
     const isWeighed = spentMs < slowMs && (weighsAll || spentMs >= lightMs)
-    const ms = slowMs * (evaluator.answerLength + (isWeighed ? evaluator.weighChanges() : 0)) / slowLength
+    const removals = prefetcher === undefined ? 0 : evaluator.countRemovals()
+    const length = evaluator.answerLength + (isWeighed ? evaluator.weighChanges() : 0) + removals * removalLength
+    const ms = slowMs * length / slowLength
     return ms < lightMs ? 0 : Math.min(ms, slowMs, limitMs)
   }
 
