@@ -3,6 +3,7 @@ import { Deferred, Effect, Layer, Logger, Predicate, Struct } from "effect"
 import { lazy } from "../internal/lazy.ts"
 import { loggers, withFormat } from "../internal/logging.ts"
 import { startWarnings } from "../internal/program.ts"
+import { trimMemory } from "../internal/trimMemory.ts"
 import { ProtocolMissing } from "../protocols/reconfiguration/claims.ts"
 import { ServerNetwork } from "../serve/network/ServerNetwork.ts"
 import { isTraced, type OpenTelemetry, openTelemetryOf } from "../serve/observability/openTelemetry.ts"
@@ -61,7 +62,7 @@ const run = Effect.fnUntraced(
     const node = Server.layer({ ...own, ...options, spans: isTraced(variables), onFailure }).pipe(
       Layer.provide([ServerNetwork.layerWebSocket, ServerDisk.layerSqlite, Layer.effect(Version, version)]),
     )
-    return yield* Effect.provide(Deferred.await(failure), node)
+    return yield* Effect.provide(Effect.andThen(Effect.sync(trimMemory), Deferred.await(failure)), node)
   },
 )
 
