@@ -147,7 +147,11 @@ export class Exchange implements Job {
     if (this.isClosed) return
     this.fiber = Effect.runFork(Effect.suspend(() => route(request)))
     this.fiber.addObserver((exit) => {
-      this.with.scheduler.finish(this.flow, this, Exit.isSuccess(exit) ? exit.value.text.length : 0)
+      this.with.scheduler.finish(
+        this.flow,
+        this,
+        Exit.isSuccess(exit) ? (exit.value.bytes ?? exit.value.text).length : 0,
+      )
       if (this.isClosed) return
       if (Exit.isFailure(exit)) return this.fail(Cause.squash(exit.cause))
       try {

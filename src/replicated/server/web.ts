@@ -255,11 +255,12 @@ export const readDirect = (
 
 /** Sends a response no faster than the client reads it. A short one leaves in one piece with its head. */
 export const sendDirect = (
-  { headers, status, text }: DirectResponse,
+  { bytes, headers, status, text }: DirectResponse,
   outgoing: ServerResponse,
   onUnread: OnUnread,
 ): void => {
   outgoing.writeHead(status, headers)
+  if (bytes !== undefined) return void sendWhole(bytes, outgoing, onUnread)
   if (text.length > partBytes) return void sendWhole(Buffer.from(text), outgoing, onUnread)
   onUnread(text.length)
   outgoing.end(text)

@@ -24,6 +24,8 @@ export interface DirectResponse {
   readonly status: number
   readonly headers: HeaderFields
   readonly text: string
+  /** A body that is encoded already. It takes the place of the text. */
+  readonly bytes?: Uint8Array
 }
 
 /** Answers a request. It is interrupted if the client leaves. */

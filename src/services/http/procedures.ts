@@ -39,6 +39,7 @@ import {
   root,
 } from "./HttpService.ts"
 import { callWithKey, type Versions } from "./idempotency.ts"
+import * as LongJson from "./longJson.ts"
 import { blank, clusterProblemOf, clusterResponseOf } from "./problems.ts"
 import { noJson, refusalOfBody, refusalOfHeaders } from "./refusals.ts"
 
@@ -146,6 +147,15 @@ const responseTo = (
   }
 }
 
+const longResponseTo = (
+  { status }: Endpoint,
+  value: Schema.Json,
+): Effect.Effect<HttpServerResponse.HttpServerResponse> =>
+  Effect.map(
+    LongJson.encode(value),
+    (bytes) => HttpServerResponse.uint8Array(bytes, { status, contentType: "application/json" }),
+  )
+
 /** Calls the procedure with the request's payload, and answers with its result. */
 const call = (
   { client, versions }: Cluster,
@@ -165,13 +175,16 @@ const call = (
     ...callerOf(rpc, access, headers),
   }
   const ask = () =>
-    Effect.match(
+    Effect.matchEffect(
       isReadOnly
         ? Effect.map(client.query(asked, "linearizable"), ({ exit }) => exit)
         : callWithKey(client, versions, asked, headers),
       {
-        onFailure: clusterResponseOf,
-        onSuccess: (exit) => responseTo(service, endpoint, exit),
+        onFailure: (error) => Effect.succeed(clusterResponseOf(error)),
+        onSuccess: (exit) =>
+          exit._tag === "Success" && endpoint.status !== noContent && LongJson.isLong(exit.value)
+            ? longResponseTo(endpoint, exit.value)
+            : Effect.succeed(responseTo(service, endpoint, exit)),
       },
     )
   return Effect.flatMap(
@@ -336,9 +349,11 @@ export const layer = (
 // The same checks and the same `call`, without the router.
 
 const toDirect = ({ body, headers, status }: HttpServerResponse.HttpServerResponse): DirectResponse => {
-  const text = body._tag === "Empty" ? "" : body._tag === "Uint8Array" ? body.text : undefined
-  invariant(text !== undefined, "the answer of a procedure is not a text")
-  return { status, headers, text }
+  if (body._tag === "Empty") return { status, headers, text: "" }
+  invariant(body._tag === "Uint8Array", "the answer of a procedure is not complete")
+  return body.text === undefined
+    ? { status, headers, text: "", bytes: body.body }
+    : { status, headers, text: body.text }
 }
 
 /** Answers a request that came by a direct route. */

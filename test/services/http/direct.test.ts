@@ -1,7 +1,9 @@
 /** The direct routes of procedures, beside the router. */
 import { expect, it } from "@effect/vitest"
-import { Effect } from "effect"
-import { ReplicatedClient } from "../../../src/mod.ts"
+import { Effect, Schema } from "effect"
+import { Rpc, RpcGroup } from "effect/rpc"
+import { vi } from "vitest"
+import { ReadOnly, ReplicatedClient, ReplicatedService } from "../../../src/mod.ts"
 import { directRoutes } from "../../../src/services/http/direct.ts"
 import { alone, servedWith } from "./fixture.ts"
 import { Theatre } from "./theatre.ts"
@@ -64,3 +66,34 @@ it.live("other methods and other spellings are left to the router", () =>
       expect(find("POST", `${at}/${end}`)).toBeUndefined()
     }
   }).pipe(Effect.provide(alone([Theatre]))))
+
+const lines = Array.from({ length: 3000 }, (_, number) => ({ number, text: `"é😀\n`.repeat(200) }))
+const Scroll = ReplicatedService.make("Scroll", {
+  rpcs: RpcGroup.make(Rpc.make("Unroll", { success: Schema.Json }).annotate(ReadOnly, true)),
+  state: Schema.Null,
+  initial: null,
+  handlers: {
+    *Unroll(state) {
+      return [state, lines]
+    },
+  },
+})
+
+it.live("a long answer is encoded in pieces, and arrives whole by both ways", () =>
+  Effect.gen(function* () {
+    const [expected, path] = [JSON.stringify(lines), "/v1/services/Scroll/Unroll"]
+    using stringify = vi.spyOn(JSON, "stringify")
+    const { bytes, headers } = yield* Effect.flatMap(ReplicatedClient, (client) => {
+      const route = directRoutes([Scroll], { client, versions: {} }, () => ({}))("POST", path)!
+      return route(requestOf("Unroll"))
+    }).pipe(Effect.provide(alone([Scroll])))
+    expect(stringify.mock.results.filter(({ value }) => value?.length > expected.length / 4)).toHaveLength(0)
+    expect(new TextDecoder().decode(bytes) === expected).toBe(true)
+    expect(headers).toMatchObject({ "content-type": "application/json", "content-length": `${bytes!.length}` })
+    const routed = yield* servedWith(
+      [Scroll],
+      ({ handle }) =>
+        Effect.promise(() => handle(new Request(`http://synod${path}`, { method: "POST" })).then((it) => it.text())),
+    )
+    expect(routed === expected).toBe(true)
+  }))
