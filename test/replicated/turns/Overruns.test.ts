@@ -63,14 +63,14 @@ it("overruns of messages do not shorten calls, and those of their retries shorte
   const retry = { ...row, isRetry: true }
   const allowed = () => [call, row, retry].map((one) => overruns.allowedMs(one))
   for (const actor of ["ann", "bob"]) overruns.probations.add(row, actor)
-  expect(allowed()).toEqual([5000, 2500, 250])
+  expect(allowed()).toEqual([5000, 2500, 50])
   for (const [actor, minutes] of Object.entries({ cy: 1, dee: 5, eve: 10 })) {
     clock.nowMs += minutes * 60_000 - 1
-    expect(overruns.allowedMs(retry)).toBe(250)
+    expect(overruns.allowedMs(retry)).toBe(50)
     clock.nowMs++
     expect(allowed()).toEqual([5000, 5000, 5000])
     overruns.probations.add(retry, actor)
-    expect(allowed()).toEqual([5000, 5000, 250])
+    expect(allowed()).toEqual([5000, 5000, 50])
   }
 })
 
@@ -90,7 +90,7 @@ it("after many overruns, a new actor still gets twice the time that others have 
   costs.note(run("stopped"), 2000, false)
   for (const actor of ["ann", "bob"]) overruns.probations.add(row, actor)
   for (const actor of "cdef") overruns.probations.cut(row, actor)
-  expect([row, { ...row, isRetry: true }].map((one) => overruns.allowedMs(one))).toEqual([800, 250])
+  expect([row, { ...row, isRetry: true }].map((one) => overruns.allowedMs(one))).toEqual([800, 50])
 })
 
 it.for([0, 200, 400, 1200, 2400, 3000, 4900])(

@@ -540,3 +540,14 @@ it.effect("a slow actor's calls do not queue with the tries of a hundred endless
     expect(Math.max(...waits)).toBeLessThan(8000)
     expect(waits.filter((ms) => ms > 1500).length).toBeLessThan(6)
   }).pipe(onCluster))
+
+it.effect("the retries of a hundred endless timers get only 50 ms each, also if they never had the whole limit", () =>
+  Effect.gen(function* () {
+    const at = yield* Mill.client
+    yield* Effect.forEach(Array(100).keys(), (n) => at(`${n}`).Remind({ ms: -1 }))
+    yield* Effect.sleep("150 seconds")
+    const call = Effect.delay(Effect.timed(at("healthy").Grind({ ms: 0.1 })), 50)
+    const waits = (yield* Effect.replicateEffect(call, 500)).map(([took]) => Duration.toMillis(took))
+    expect(Math.max(...waits)).toBeGreaterThan(10)
+    expect(Math.max(...waits)).toBeLessThan(100)
+  }).pipe(onCluster))

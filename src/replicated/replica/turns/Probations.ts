@@ -80,7 +80,8 @@ export class Probations {
     if (allowance === "full" || (allowance === undefined && this.ofGroups.size === 0)) return limitMs
     if (this.hasOwn(runnable)) return Math.min(limitMs, shortMs)
     if (!this.isDoubted(runnable)) return limitMs
-    return Math.min(limitMs, Math.max(briefMs, isRetry ? 0 : Math.ceil(this.ofBystanderMs(runnable))))
+    // A retry has used up a brief time before. It can end within that only if a deploy has made it quick.
+    return Math.min(limitMs, isRetry ? shortMs : Math.max(briefMs, Math.ceil(this.ofBystanderMs(runnable))))
   }
 
   /** Whether a run gets less time only because others have overrun. */
