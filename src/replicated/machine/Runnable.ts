@@ -28,7 +28,8 @@ export interface Runnable {
   /** Whether it is a read, and whether that renews the answer of a live query. */
   readonly isRead?: boolean
   readonly isRerun?: boolean
-  readonly isInTransaction?: boolean
+  /** The id of its transaction. */
+  readonly transaction?: string | undefined
   /** The payload of a call of a service. An overrun counts against it, because one client may call for many users. */
   readonly payload?: Schema.Json | undefined
   readonly limitMs: number
@@ -59,7 +60,7 @@ class OfCall implements Runnable {
   readonly procedure: string
   readonly actor: string
   readonly cohort: string
-  readonly isInTransaction: boolean
+  readonly transaction: string | undefined
   readonly payload: Schema.Json | undefined
   readonly limitMs: number
 
@@ -68,7 +69,7 @@ class OfCall implements Runnable {
     this.procedure = procedure.fullName
     this.actor = actor ?? call.session
     this.cohort = call.session
-    this.isInTransaction = call.transaction !== undefined
+    this.transaction = call.transaction?.id
     this.payload = actor === undefined ? call.payload : undefined
     this.limitMs = procedure.timeLimitMs
   }

@@ -242,6 +242,15 @@ it.effect("a transaction with pauses between its calls commits beside slow messa
     expect(Duration.toMillis(took)).toBeLessThan(2500)
   }).pipe(onCluster))
 
+it.effect("a transaction with pauses between its calls commits beside the slow calls of other transactions", () =>
+  Effect.gen(function* () {
+    const at = yield* Mill.client
+    yield* Effect.forkChild(Effect.forever(Transaction.run(at("slow").Grind({ ms: 300 }))))
+    const calls = Effect.forEach([...Array(20).keys()], (n) => Effect.delay(at(`healthy ${n}`).Grind({ ms: 0.1 }), 40))
+    const [took] = yield* Effect.delay(Effect.timed(Transaction.run(calls)), "3 seconds")
+    expect(Duration.toMillis(took)).toBeLessThan(2500)
+  }).pipe(onCluster))
+
 it.effect("the slow calls of a transaction do not pause for that transaction", () =>
   Effect.gen(function* () {
     const { Grind } = (yield* Mill.client)("own")

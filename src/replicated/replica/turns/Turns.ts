@@ -136,8 +136,8 @@ export class Turns {
   readonly nowMs: () => number
   /** Whether calls or reads wait for the log. They will need the node again in a moment. Its replica sets this. */
   isAwaitingLog: () => boolean = () => false
-  /** Whether a transaction is open. If each of its calls had to wait for a slow run, it would time out. Its replica sets this. */
-  hasTransactions: () => boolean = () => false
+  /** Whether a transaction with another id is open. If each of its calls had to wait for a slow run, it would time out. Its replica sets this. */
+  hasTransactions: (except: string | undefined) => boolean = () => false
   private readonly accounts = Record.map(shares, (terms) => new Account(terms))
   private readonly lanes = new SlowLanes(this.costs, this.shortTries)
   private readonly tickets = new FairQueue<Ticket>({
@@ -409,7 +409,7 @@ export class Turns {
     const { endMs, ms } = this.slow
     const ownMs = this.hasDeferred ? 0 : this.turnMsOf(runnable)
     const activeMs = this.activeMs(this.nowMs())
-    const busyMs = runnable.isInTransaction !== true && this.hasTransactions() ? this.nowMs() : activeMs
+    const busyMs = this.hasTransactions(runnable.transaction) ? this.nowMs() : activeMs
     const quietAtMs = Math.max(endMs, busyMs) + Num.clamp(ms / 8, quietMs)
     const settledMs = endMs + settlingMsAfter(ms)
     const pauseMs = this.shortTries.isNeeded(runnable) ? ownMs : Math.max(ownMs, Math.min(ms, briefMs))
