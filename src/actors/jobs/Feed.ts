@@ -11,7 +11,7 @@ import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import type { ReplicatedClientService } from "../../replicated/client/ReplicatedClientService.ts"
 import { saysNoProcedure, saysNoService } from "../../replicated/wire/wording.ts"
 import type { Owner } from "./Lease.ts"
-import { keepAdopting } from "./legacy.ts"
+import { findLeader, keepAdopting } from "./legacy.ts"
 import { type Demand, type Source, sourceOf } from "./procedures.ts"
 import { TransferWindow } from "./TransferWindow.ts"
 import type { Work } from "./Work.ts"
@@ -28,6 +28,9 @@ const noDemand: Demand = {
 
 /** The pause before a live query that has failed begins again. */
 const resumeMs = 2000
+
+const problemOf = (error: unknown): string =>
+  Predicate.hasProperty(error, "problem") ? String(error.problem) : messageOf(error)
 
 /** The jobs of one type of actor. */
 export class Feed {
@@ -52,7 +55,7 @@ export class Feed {
   /** Logs each new problem once. A worker runs on a program that may have more types of actor than its cluster. */
   complain(cause: Cause.Cause<unknown>): Effect.Effect<void> {
     const error = Cause.squash(cause)
-    const problem = Predicate.hasProperty(error, "problem") ? String(error.problem) : messageOf(error)
+    const problem = problemOf(error)
     const line = `cannot take the jobs of ${this.type}, and keeps trying: ${problem}`
     if (saysNoProcedure(problem) && !this.hasMetOlder) {
       this.hasMetOlder = true
@@ -86,7 +89,12 @@ const follow = Effect.fnUntraced(function* (job: string, source: Source, feed: F
         Effect.andThen(Effect.catchCause(effect, (cause) => feed.complain(cause)), Effect.sleep(resumeMs)),
       ),
     )
-  yield* persist(Effect.onError(Stream.runForEach(source.live._demand({ job }), hear), () => hear(noDemand)))
+  yield* persist(
+    Stream.runForEach(source.live._demand({ job }), hear).pipe(
+      Effect.onError(() => hear(noDemand)),
+      Effect.tapError((error) => saysNoProcedure(problemOf(error)) ? findLeader : Effect.void),
+    ),
+  )
   yield* persist(keepAdopting(job, source))
 })
 

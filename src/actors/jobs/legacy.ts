@@ -127,6 +127,15 @@ export function* adopt(
   return [next, page.next]
 }
 
+/**
+ * An older follower refuses a worker's queries, and does not say that a newer node leads. So the worker makes a write that all
+ * versions know, and that changes nothing. Its client then moves to the leader.
+ */
+export const findLeader: Effect.Effect<void, Error, ReplicatedClient> = Effect.flatMap(
+  Queues.client,
+  ({ Renew }) => Renew({ tickets: [], leaseMs: 0 }),
+)
+
 /** In a worker: has a type of actor take over its elements whenever there are new ones, until a call fails. */
 export const keepAdopting = (job: string, source: Source): Effect.Effect<void, Error, ReplicatedClient> =>
   Queues.live.Backlog({ queue: queueOf(job) }).pipe(
