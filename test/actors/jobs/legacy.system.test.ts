@@ -1,7 +1,8 @@
 /** Jobs that an older version has copied into a queue. The tests play that version's worker. */
 import { expect } from "@effect/vitest"
-import { Effect, Schedule } from "effect"
+import { Effect, Logger, Schedule, Stream } from "effect"
 import { onTestFinished, vi } from "vitest"
+import { Rejected, ReplicatedClient } from "@synod/synod"
 import { TestCluster } from "@synod/synod/testing"
 import { contractOf } from "../../../src/actors/contract.ts"
 import { sourceOf } from "../../../src/actors/jobs/procedures.ts"
@@ -94,3 +95,40 @@ inCluster("jobs run, and are listed, while the indexes of an older outbox are st
   expect(early.events).toEqual(["begin a 1"])
   expect((yield* All.list({})).jobs).toMatchObject([{ state: "running" }])
 }, { services: reporting(early.job) })
+
+const lacks = (procedure: string) =>
+  new Rejected({ service: "Room", procedure, problem: `service "Room" has no procedure "${procedure}"` })
+
+const stalled = probe(() => Effect.void)
+const [stalledRoom, stalledInbox] = reporting(stalled.job)
+inCluster("a worker whose client is at an older follower finds the newer leader", function* () {
+  const client = yield* ReplicatedClient
+  let isAtLeader = false
+  const atFollower: typeof client = {
+    ...client,
+    partitions: undefined,
+    call: (asked) => Effect.tap(client.call(asked), () => Effect.sync(() => isAtLeader = true)),
+    live: (asked) => isAtLeader ? client.live(asked) : Stream.fail(lacks(asked.procedure)),
+  }
+  yield* stalled.enqueue(["waiting"])
+  yield* Effect.provideService(startProcess("new", stalledRoom), ReplicatedClient, atFollower)
+  expect(yield* Effect.delay(textsOf("ann"), "5 seconds")).toEqual(["waiting: done"])
+}, { services: [{ ...stalledRoom, singletons: {} }, stalledInbox] })
+
+inCluster("a list of jobs warns if an older version has answered, and only then", function* () {
+  const client = yield* ReplicatedClient
+  const atOlder: typeof client = {
+    ...client,
+    query: (asked, consistency) =>
+      ["_queueList", "Backlog"].includes(asked.procedure)
+        ? Effect.fail(lacks(asked.procedure))
+        : client.query(asked, consistency),
+  }
+  const lines: Array<string> = []
+  const loggers = new Set([Logger.make(({ message }) => lines.push(String(message)))])
+  const count = Effect.provideService(All.count({}), Logger.CurrentLoggers, loggers)
+  yield* count
+  expect(lines).toEqual([])
+  yield* Effect.provideService(count, ReplicatedClient, atOlder)
+  expect(lines).toEqual([expect.stringContaining("synod messages list --all")])
+})

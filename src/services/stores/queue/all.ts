@@ -47,13 +47,26 @@ const answers = ({ List, name }: Keeper): Effect.Effect<boolean> =>
         : Effect.as(Effect.logWarning(`the jobs of ${name} are left out: ${error.message}`), false),
   })
 
+const duringUpgrade =
+  "jobs of actors may be left out: an older version of Synod has answered, and does not know those that " +
+  'a newer one has paused; "synod messages list --all" has them'
+
+/** The procedure `Backlog` came with the version whose actors keep their jobs. */
+const reachesOlderVersion = Effect.match(Effect.flatMap(Queues.client, ({ Backlog }) => Backlog({ queue: "job/" })), {
+  onSuccess: () => false,
+  onFailure: (error) => error._tag === "Rejected" && saysNoProcedure(error.problem),
+})
+
 /** The types of actor that may keep jobs of a queue, or of any, in the order of their names. */
 const actorsFor = Effect.fnUntraced(function* (queue: string | undefined) {
   if (queue !== undefined && !OfActors.mayBeOfActors(queue)) return []
   const nodes = Arr.getSuccesses((yield* (yield* ReplicatedClient).status).map(({ status }) => status))
   const names = new Set(nodes.flatMap(({ services = [] }) => services.map(({ name }) => name)))
   names.delete(partitionsService)
-  return yield* Effect.filter(yield* Effect.forEach([...names].sort(), actorNamed), answers, { concurrency: 16 })
+  const all = yield* Effect.forEach([...names].sort(), actorNamed)
+  const actors = yield* Effect.filter(all, answers, { concurrency: 16 })
+  if (actors.length === 0 && (yield* reachesOlderVersion)) yield* Effect.logWarning(duringUpgrade)
+  return actors
 })
 
 const sumOf = (tallies: Arr.NonEmptyReadonlyArray<Tally>): Tally => {
