@@ -203,8 +203,7 @@ export class Parts {
 
     const reads = this.reads = new Reads(log, hostClock, timers, (effect) => soon(() => fork(effect)))
     core.turns.isAwaitingLog = () => queue.isUnderWay || reads.isUnderWay
-    core.turns.hasTransactions = (except) =>
-      machine.transactions.open.values().some(({ ticket }) => ticket.id !== except)
+    core.turns.hasTransactions = (except) => machine.transactions.hasOpenBesides(except)
     const readClock = this.readClock = new ReadClock({ ...core, clock, tick })
     const longAnswers = this.longAnswers = prepared.longAnswers
     this.queries = new Queries({

@@ -72,6 +72,11 @@ export class TransactionRecords {
     }
   }
 
+  /** Whether a transaction with another id is open. */
+  hasOpenBesides(id: string | undefined): boolean {
+    return this.open.values().some(({ ticket }) => ticket.id !== id)
+  }
+
   /** The claims that stand in the way of these locks, the oldest first: all holders, and older waiters. */
   blockersOf({ lockSet, rank }: Claim): ReadonlyArray<OpenTransaction | Waiter> {
     return this.locks.conflictsOf(lockSet, rank.name).filter((other) =>
