@@ -115,7 +115,7 @@ export const tablesIn = (records: ReadonlyMap<string, ServiceRecord>): ReadonlyA
   records.values().flatMap(({ data, name }) => tablesWithin(data.stored).map((one) => ({ service: name, ...one })))
     .toArray()
 
-/** By how many rows a later version of a state has shrunk the tables in a store. */
+/** How many rows the tables in a store have lost between two versions of a state. */
 export const removedFromStore = (now: Stored | undefined, before: Stored | undefined): number => {
   if (now === before) return 0
   if (now instanceof Rows && before instanceof Rows) {

@@ -80,7 +80,7 @@ export class Probations {
     if (allowance === "full" || (allowance === undefined && this.ofGroups.size === 0)) return limitMs
     if (this.hasOwn(runnable)) return Math.min(limitMs, shortMs)
     if (!this.isDoubted(runnable)) return limitMs
-    // A retry has used up a brief time before. It can end within that only if a deploy has made it quick.
+    // A retry was stopped before, so another 250 ms would not help. If a deploy has made it quick, a short time is enough.
     return Math.min(limitMs, isRetry ? shortMs : Math.max(briefMs, Math.ceil(this.ofBystanderMs(runnable))))
   }
 

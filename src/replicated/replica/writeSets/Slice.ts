@@ -53,7 +53,7 @@ interface Dependencies {
 /** A run that adds so much to the log counts as slow, however quick its handler is. */
 const slowLength = 2 ** 19
 
-/** A follower must read each row that a run removes from the disk. That takes it as long as this much of the log. */
+/** A follower must read each row that a run removes from the disk. That costs about as much as this many characters of the log. */
 const removalLength = 512
 
 /** The slices of calls and of due rows together. */
