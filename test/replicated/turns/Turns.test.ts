@@ -97,6 +97,31 @@ it("after a short try that was stopped, the next turn waits for quick work", () 
   expect(offeredMs).toBe(15)
 })
 
+it("shorter runs use the pause before a long one, and do not put that off", () => {
+  let [nowMs, timer] = [0, undefined as (() => void) | undefined]
+  const after = (ms: number, task: () => void) => (timer = () => (nowMs += ms, task()), () => timer = undefined)
+  const turns = new Turns({ nowMs: () => nowMs, after })
+  const begun = { long: [] as Array<number>, short: [] as Array<number> }
+  const ask = (name: keyof typeof begun, ms: number) => {
+    const runnable = { procedure: name, actor: name, limitMs: 5000 }
+    turns.ran(runnable, ms)
+    turns.awaitTurn({ runnable, offer: () => (begun[name].push(nowMs), true) })
+  }
+  turns.isAwaitingLog = () => true
+  ask("long", 1000)
+  ask("short", 50)
+  for (let runs = 0; begun.long.length === 0 && nowMs < 5000;) {
+    timer!()
+    if (begun.short.length === runs) continue
+    runs++
+    nowMs += 50
+    turns.endTurn()
+    ask("short", 50)
+  }
+  expect(begun.short).toEqual([50, 150, 250, 350, 450, 550, 650, 750, 850])
+  expect(begun.long).toEqual([1000])
+})
+
 it.for([true, false])("short slices go on without a rest only while the sockets are read (%s)", (areRead) => {
   const turns = new Turns({ nowMs: () => 0, after: () => () => {}, needsRest: () => !areRead })
   turns.used("calls", 1)

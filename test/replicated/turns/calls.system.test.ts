@@ -251,6 +251,15 @@ it.effect("a transaction with pauses between its calls commits beside the slow c
     expect(Duration.toMillis(took)).toBeLessThan(2500)
   }).pipe(onCluster))
 
+it.effect("a transaction of slightly slow calls commits while other actors turn very slow", () =>
+  Effect.gen(function* () {
+    const at = yield* Mill.client
+    for (let n = 0; n < 100; n++) yield* Effect.forkChild(at(`slow ${n % 5}`).Later({ ms: 1500 }))
+    const calls = Effect.forEach([...Array(10).keys()], (n) => at(`healthy ${n}`).Grind({ ms: 30 }))
+    const [took] = yield* Effect.delay(Effect.timed(Transaction.run(calls)), "8 seconds")
+    expect(Duration.toMillis(took)).toBeLessThan(5000)
+  }).pipe(onCluster))
+
 it.effect("the slow calls of a transaction do not pause for that transaction", () =>
   Effect.gen(function* () {
     const { Grind } = (yield* Mill.client)("own")

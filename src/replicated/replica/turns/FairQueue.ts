@@ -146,6 +146,11 @@ export class FairQueue<A> {
     }
   }
 
+  /** The lanes that are next within their procedures, in the order of their turns. */
+  heads(): Array<Lane<A>> {
+    return [...this.waiting].sort((a, b) => a.precedes(b) ? -1 : 1).map(({ first }) => first.lane)
+  }
+
   /** Takes the first item of a lane, and charges its cost. The lane is no longer suspended afterwards. */
   shift(lane: Lane<A>): A {
     const { first: { item, next }, place } = lane

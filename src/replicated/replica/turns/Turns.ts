@@ -7,6 +7,7 @@
  *
  * **A slow run** waits for a turn of its own, whatever its class. The next turn begins when the quick work that has piled up
  * is done. If that never ends, the pause is as long as the run that follows, so slow runs get half of the time.
+ * A shorter run may use that pause if it ends in time, like a backfilled job in a batch scheduler.
  *
  * @module
  */
@@ -16,7 +17,7 @@ import type { Runnable } from "../../machine/Runnable.ts"
 import { hasEnded, type LongRun } from "../../machine/WriteSet.ts"
 import { Costs, type Named, slowMs } from "./Costs.ts"
 import { Crashes, type CrashNotes } from "./Crashes.ts"
-import { FairQueue } from "./FairQueue.ts"
+import { FairQueue, type Lane } from "./FairQueue.ts"
 import { FutileRuns } from "./FutileRuns.ts"
 import { briefMs } from "./times.ts"
 import { Overruns } from "./Overruns.ts"
@@ -159,6 +160,8 @@ export class Turns {
   private triedMs = -Infinity
   /** Until when a ticket has the turn. */
   private turnEndsMs = -Infinity
+  /** When the pause ends that shorter runs have used. They do not put that off. */
+  private pauseEndsMs = -Infinity
   /** Since when the result of a slow run is on its way into the log, in parts. */
   private sendingSinceMs: number | undefined
   /** Set while long runs wait for a long read at another node. */
@@ -376,26 +379,44 @@ export class Turns {
     this.cancelOffer = undefined
     if (this.sendingSinceMs !== undefined) return
     for (let returned = 0, lane; returned < maxReturned && (lane = tickets.peek()); returned++) {
-      const ticket = lane.first.item
-      const isDeferred = this.defers(ticket)
-      const waitMs = isDeferred ? 0 : this.beginMs(ticket.runnable) - this.nowMs()
-      if (waitMs >= epsilonMs) return this.offerAfter(waitMs)
-      if (!isDeferred && ticket.offer()) this.beginTurn()
-      // A suspended lane is not charged.
-      else tickets.suspend(lane)
-      tickets.shift(lane)
+      const { runnable } = lane.first.item
+      const waitMs = this.mustDefer(runnable) ? 0 : this.beginMs(runnable) - this.nowMs()
+      if (waitMs < epsilonMs) {
+        this.offerTo(lane, -Infinity)
+        continue
+      }
+      const pauseEndsMs = this.pauseEndMs(runnable)
+      const shorter = tickets.heads().find(({ first }) => this.fitsBefore(pauseEndsMs, first.item.runnable))
+      if (shorter === undefined) return this.offerAfter(waitMs)
+      this.offerTo(shorter, pauseEndsMs)
     }
     if (tickets.isReady) this.offerAfter(restMs)
   }
 
-  /** Sets a ticket aside if it must wait for another node. */
-  private defers(ticket: Ticket): boolean {
-    if (this.deferral === undefined || this.turnMsOf(ticket.runnable) < briefMs) return false
-    this.deferral.tickets.push(ticket)
-    return true
+  /** Offers the turn to the first ticket of a lane, or sets that aside. */
+  private offerTo(lane: Lane<Ticket>, pauseEndsMs: number): void {
+    const ticket = lane.first.item
+    const isDeferred = this.mustDefer(ticket.runnable)
+    if (isDeferred) this.deferral?.tickets.push(ticket)
+    if (!isDeferred && ticket.offer()) this.beginTurn(pauseEndsMs)
+    // A suspended lane is not charged.
+    else this.tickets.suspend(lane)
+    this.tickets.shift(lane)
   }
 
-  private beginTurn(): void {
+  /** Whether a run must wait for another node. */
+  private mustDefer(runnable: Runnable): boolean {
+    return this.deferral !== undefined && this.turnMsOf(runnable) >= briefMs
+  }
+
+  /** Whether a run may begin now, and would leave quick work as much time again before then. */
+  private fitsBefore(untilMs: number, runnable: Runnable): boolean {
+    const nowMs = this.nowMs()
+    return nowMs + 2 * this.turnMsOf(runnable) <= untilMs && this.beginMs(runnable) - nowMs < epsilonMs
+  }
+
+  private beginTurn(pauseEndsMs: number): void {
+    this.pauseEndsMs = pauseEndsMs
     this.turnEndsMs = this.nowMs() + turnMs
     this.hasDeferred = false
   }
@@ -407,13 +428,20 @@ export class Turns {
   /** When the turn of a slow run may begin, unless more quick work comes first. */
   private beginMs(runnable: Runnable): number {
     const { endMs, ms } = this.slow
-    const ownMs = this.hasDeferred ? 0 : this.turnMsOf(runnable)
     const activeMs = this.activeMs(this.nowMs())
     const busyMs = this.hasTransactions(runnable.transaction) ? this.nowMs() : activeMs
     const quietAtMs = Math.max(endMs, busyMs) + Num.clamp(ms / 8, quietMs)
     const settledMs = endMs + settlingMsAfter(ms)
-    const pauseMs = this.shortTries.isNeeded(runnable) ? ownMs : Math.max(ownMs, Math.min(ms, briefMs))
     const restedMs = Math.min(this.triedMs + 3 * shortTryMs, Math.max(this.triedMs, activeMs) + quietMs.minimum)
-    return Math.max(this.turnEndsMs, settledMs, restedMs, Math.min(endMs + pauseMs, quietAtMs))
+    return Math.max(this.turnEndsMs, settledMs, restedMs, Math.min(this.pauseEndMs(runnable), quietAtMs))
+  }
+
+  /** When the pause before a slow run ends, even if quick work goes on. */
+  private pauseEndMs(runnable: Runnable): number {
+    const { endMs, ms } = this.slow
+    const ownMs = this.hasDeferred ? 0 : this.turnMsOf(runnable)
+    const leastMs = this.shortTries.isNeeded(runnable) ? 0 : Math.min(ms, briefMs)
+    const leftMs = this.pauseEndsMs > endMs ? this.pauseEndsMs - endMs : Infinity
+    return endMs + Math.max(leastMs, Math.min(ownMs, leftMs))
   }
 }
