@@ -74,6 +74,9 @@ const repeats = ({ steps }: Errand): boolean => steps.some((step) => step._tag =
 /** To a node, repeated crashes during one run look as if that run had caused them. */
 const blamesCrashes = (reason: string): boolean => /the job was lost \d+ times|its node had ended during/.test(reason)
 
+/** Such a run puts its actor on probation, and the other work of that actor may have to wait for the end of that. */
+export const isOnProbation = ({ open }: Balance): boolean => open.some((what) => what.includes("or had ended its node"))
+
 /** The errands of one cluster. */
 export class Ledger {
   readonly #accepted: Array<Given> = []

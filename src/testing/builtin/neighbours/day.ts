@@ -22,7 +22,7 @@ import { Dice } from "../../faults/Dice.ts"
 import { busyFor } from "../../simulation/Processor.ts"
 import { type Crash, problemWith } from "./bound.ts"
 import { drawNeighbour, knobs } from "./draw.ts"
-import { type ActorPlace, flat, Ledger } from "./Ledger.ts"
+import { type ActorPlace, flat, isOnProbation, Ledger } from "./Ledger.ts"
 import { act, type Neighbour, tollOf } from "./Neighbour.ts"
 import { errandOf, servicesOn } from "./program.ts"
 import { drawPieces, type Piece, Residents } from "./residents.ts"
@@ -52,6 +52,9 @@ const beganMs = 1000
 
 /** How long work may outlast the start of the last piece, and then again until all that was accepted has ended. */
 const drainMs = 120_000
+
+/** How long an actor is on probation, if faults have made one of its runs look as if it ended nodes. */
+const probationMs = 300_000
 
 /** Clients wait long, so that a delay shows as such. */
 const timeout = "1 minute"
@@ -155,7 +158,9 @@ const start = Effect.fnUntraced(function* (day: Day, stage: Stage) {
   const asOperator = yield* connect
   let hasBalanced = true
   const balance = Effect.fnUntraced(function* (withinMs: number) {
-    const { listed, open, wrong } = yield* asOperator(ledger.drain(withinMs))
+    const first = yield* asOperator(ledger.drain(withinMs))
+    const mayTakeLonger = !isCalm && isOnProbation(first)
+    const { listed, open, wrong } = mayTakeLonger ? yield* asOperator(ledger.drain(probationMs + withinMs)) : first
     if (listed > 0) stage.situations.reached(Situations.listed)
     for (const problem of wrong.slice(0, maxNamed)) stage.violated(problem)
     if (open.length > 0) report(`${open.length} of ${ledger.size} accepted errands have not ended, such as: ${open[0]}`)
