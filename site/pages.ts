@@ -38,8 +38,9 @@ const listingOf = (directory: string): string => {
   return `# ${directory}\n\n${files.map((name) => `- [\`${name}\`](${name})\n`).join("")}`
 }
 
+/** Comments are left out, because VitePress would show them as text. */
 const markdownOf = (path: string): string =>
-  isDirectory(path) ? listingOf(path) : readFileSync(path, "utf8").replaceAll("<!-- deno-fmt-ignore -->\n", "")
+  isDirectory(path) ? listingOf(path) : readFileSync(path, "utf8").replace(/^ *<!-- .* -->\n/gm, "")
 
 /** Only the manual is searched. */
 const frontMatterOf = (path: string): string =>
