@@ -40,9 +40,11 @@ const pages = collectPages()
 render(pages)
 writeForModels()
 writeReference(`${site}/reference`)
+deno(["run", "--config=deno.json", "-RE", "--allow-write=site", "site/plots.ts", `${site}/plots`])
 
-const dead = deadLinks(site, Array.from(pages.texts.keys(), (name) => name.replace(/\.md$/, ".html")))
+const rendered = Array.from(pages.texts.keys(), (name) => name.replace(/\.md$/, ".html"))
+const dead = deadLinks(site, [...rendered, ...globSync("plots/*.html", { cwd: site })])
 if (dead.length > 0) throw new Error(`these links of the site lead nowhere:\n${dead.join("\n")}`)
 console.log(
-  `Wrote ${pages.texts.size} pages and the API reference to ${site}. Serve that directory at the root of a host.`,
+  `Wrote ${pages.texts.size} pages, the plots and the API reference to ${site}. Serve that directory at the root of a host.`,
 )
