@@ -71,7 +71,7 @@ const tells: Readonly<Record<string, RegExp>> = {
 const shared = "problems/tell.ts"
 
 /** The examples that are quoted elsewhere than on the page of the same name. */
-const quotedIn: Record<string, string> = { "primary-backup.ts": "docs/ready-made-protocols.md#primary-and-backup" }
+const quotedIn: Record<string, string> = { "primary-backup.ts": "src/protocols/primary-backup/README.md#a-bare-log" }
 
 /** The lines that a page of docs quotes from what the example prints. */
 const quotedFrom = (example: string): ReadonlyArray<string> => {
