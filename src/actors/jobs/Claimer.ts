@@ -257,7 +257,7 @@ export class Claimer {
     }))
   }
 
-  /** The leases that these feeds have now. A type that the cluster does not serve has none that are renewed. */
+  /** The leases that these feeds have now. A type that the cluster does not serve gets no new ones, and none is renewed. */
   private runningIn(lines: ReadonlyArray<Line>): Effect.Effect<number> {
     const runningOf = (line: Line) =>
       line.feed.local._demand({ job: this.runner.work.name }).pipe(
@@ -266,9 +266,10 @@ export class Claimer {
           Effect.filter(this.endedIn(line), (held) => line.feed.owner.client._holds(held)),
           ({ running }, ended) => running - ended.length,
         ),
-        Effect.catch((error) =>
-          Effect.succeed(error._tag === "Rejected" || (error._tag === "Unavailable" && error.isRefused) ? 0 : Infinity)
-        ),
+        Effect.catch((error) => {
+          if (error._tag === "Unavailable" && error.isRefused) return Effect.succeed(line.feed.heard.running)
+          return Effect.succeed(error._tag === "Rejected" ? 0 : Infinity)
+        }),
         Effect.catchDefect(() => Effect.succeed(0)),
       )
     return Effect.map(Effect.forEach(lines, runningOf, { concurrency: "unbounded" }), sum)

@@ -4,14 +4,16 @@
  *
  * @module
  */
-import { Cause, Effect, Latch, Predicate, type Scope, Stream } from "effect"
+import { Cause, Clock, Effect, Latch, Predicate, type Scope, Stream } from "effect"
 import { messageOf } from "../../internal/messageOf.ts"
+import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { OutcomeUnknown, Unavailable } from "../../replicated/client/errors.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import type { ReplicatedClientService } from "../../replicated/client/ReplicatedClientService.ts"
 import { saysNoProcedure, saysNoService } from "../../replicated/wire/wording.ts"
 import type { Owner } from "./Lease.ts"
 import { findLeader, keepAdopting } from "./legacy.ts"
+import { leaseMs } from "./limits.ts"
 import { type Demand, type Source, sourceOf } from "./procedures.ts"
 import { TransferWindow } from "./TransferWindow.ts"
 import type { Work } from "./Work.ts"
@@ -45,11 +47,25 @@ export class Feed {
   /** The latest warning, and whether it has said that it waits for an upgrade. */
   private warning: string | undefined
   private hasMetOlder = false
+  /** Since when the cluster has refused its live query. */
+  private refusedMs: number | undefined
 
   constructor(type: string, local: Owner["client"], owner: Owner) {
     this.type = type
     this.local = local
     this.owner = owner
+  }
+
+  hear(demand: Demand): void {
+    this.heard = this.demand = demand
+    this.refusedMs = undefined
+  }
+
+  /** The live query has ended. If its type is not served, the attempts that it has shown may go on until their leases end. */
+  lose(cause: Cause.Cause<unknown>, nowMs: number): void {
+    const error = Cause.squash(cause)
+    const mayGoOn = error instanceof Unavailable && error.isRefused && nowMs < (this.refusedMs ??= nowMs) + leaseMs
+    this.heard = this.demand = mayGoOn ? { ...noDemand, running: this.heard.running } : noDemand
   }
 
   /** Logs each new problem once. A worker runs on a program that may have more types of actor than its cluster. */
@@ -79,8 +95,13 @@ export interface Feeds {
 }
 
 const follow = Effect.fnUntraced(function* (job: string, source: Source, feed: Feed, news: Latch.Latch) {
+  const clock = yield* Clock.Clock
   const hear = (demand: Demand) => {
-    feed.heard = feed.demand = demand
+    feed.hear(demand)
+    return news.open
+  }
+  const lose = (cause: Cause.Cause<unknown>) => {
+    feed.lose(cause, monotonicMs(clock))
     return news.open
   }
   const persist = <E, R>(effect: Effect.Effect<void, E, R>) =>
@@ -91,7 +112,7 @@ const follow = Effect.fnUntraced(function* (job: string, source: Source, feed: F
     )
   yield* persist(
     Stream.runForEach(source.live._demand({ job }), hear).pipe(
-      Effect.onError(() => hear(noDemand)),
+      Effect.onError(lose),
       Effect.tapError((error) => saysNoProcedure(problemOf(error)) ? findLeader : Effect.void),
     ),
   )

@@ -9,7 +9,7 @@ import * as RpcGroup from "effect/rpc/RpcGroup"
 import { violated } from "../../internal/invariant.ts"
 import { partAt } from "../../model/storable/Storable.ts"
 import { Cursor } from "../../model/Table.ts"
-import { NeedsToken, OwnerOf, ReadOnly } from "../../replicated/machine/annotations.ts"
+import { FailsFast, NeedsToken, OwnerOf, ReadOnly } from "../../replicated/machine/annotations.ts"
 import { BucketOf } from "../../replicated/machine/partitions/Placement.ts"
 import * as ReplicatedService from "../../replicated/ReplicatedService.ts"
 import type { Contract } from "../contract.ts"
@@ -97,7 +97,8 @@ export type Outcome = typeof Outcome.Type
 
 /** These concern the partition that they reach. */
 const OfPartition = RpcGroup.make(
-  Rpc.make("_demand", { payload: { job: Schema.String }, success: Demand }).annotate(ReadOnly, true),
+  Rpc.make("_demand", { payload: { job: Schema.String }, success: Demand }).annotate(ReadOnly, true)
+    .annotate(FailsFast, true),
   Rpc.make("_claim", {
     payload: Claim,
     success: Schema.Struct({
@@ -106,7 +107,7 @@ const OfPartition = RpcGroup.make(
       origins: Schema.optionalKey(OriginTurn),
       demand: Demand,
     }),
-  }).annotate(OwnerOf, (claim) => String(partAt(claim, ["job"]))),
+  }).annotate(OwnerOf, (claim) => String(partAt(claim, ["job"]))).annotate(FailsFast, true),
   // These two serve `legacy.ts`.
   Rpc.make("_adopt", {
     payload: { job: Schema.String, after: Schema.NullOr(Cursor) },

@@ -40,6 +40,8 @@ export abstract class PendingRequest {
   at: Attempt | undefined
   /** Whether the caller no longer waits. */
   isOver = false
+  /** How long it has paused by itself so far. */
+  pausedMs = 0
 
   /** Makes the request for an attempt, with the number that it has there. */
   abstract request(id: number): Request

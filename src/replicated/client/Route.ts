@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { type Duration, Effect, type Fiber, type Pull, Schedule } from "effect"
+import { type Duration, Effect, type Fiber, Number as Num, type Pull, Schedule } from "effect"
 import type { NodeId } from "../../model/NodeId.ts"
 import * as View from "../../model/View.ts"
 import { fullSessionCode, type Response } from "../wire/messages.ts"
@@ -24,8 +24,8 @@ export type LinkThrough = (by: Link, node: NodeId) => Link
 /** How long the only connected node may be of no use, before a balancer gets the chance to choose another. */
 const redialAfter = "1 second"
 
-/** The pause of a request that must wait by itself, as when its actor moves. */
-const askAgainAfter = "40 millis"
+/** The pause of a request that must wait by itself, as when its actor moves. It is a quarter of its wait, within these bounds. */
+const ownPauseMs = { minimum: 40, maximum: 500 }
 
 /**
  * Sends requests to one node at a time. If that node cannot answer, or is slow to connect, the route moves. It goes at
@@ -177,7 +177,9 @@ export class Route implements LinkUser {
 
   private askLater(pending: PendingRequest, problem: string): void {
     this.latestProblem = problem
-    this.fork(Effect.delay(Effect.sync(() => this.askAgain(pending)), askAgainAfter))
+    const pauseMs = Num.clamp(pending.pausedMs / 4, ownPauseMs)
+    pending.pausedMs += pauseMs
+    this.fork(Effect.delay(Effect.sync(() => this.askAgain(pending)), pauseMs))
   }
 
   /** Handles a response to a request of this route. */

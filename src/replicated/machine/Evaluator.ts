@@ -26,7 +26,7 @@ import type { DueRow } from "./DueRows.ts"
 import type { Frame } from "./Frame.ts"
 import type { InnerCalls } from "./InnerCalls.ts"
 import { answerOf, exitOfRefusal } from "./keptRefusals.ts"
-import { MachineState } from "./MachineState.ts"
+import { type Located, MachineState } from "./MachineState.ts"
 import type { Obstacle } from "./Obstacle.ts"
 import type { Procedure } from "./Procedure.ts"
 import type { ServiceInstance, ServiceResult } from "./ServiceInstance.ts"
@@ -214,7 +214,7 @@ export abstract class Evaluator extends MachineState {
   protected abstract unsupported(problem: string): Answer
 
   /** The answer to a call that has met an obstacle. */
-  protected answerToObstacle({ code, why }: Obstacle): Answer {
+  protected answerToObstacle({ code, why }: Obstacle, _: Located): Answer {
     return { _tag: "Unavailable", why, ...code !== undefined && { code, isFinal: true } }
   }
 
@@ -354,7 +354,7 @@ export abstract class Evaluator extends MachineState {
       return this.unsupported(`a payload does not match the Schema of ${where}: ${Cause.squash(decoded.cause)}`)
     }
     const obstacle = this.ownership?.obstacleTo(service.service, procedure, entry)
-    if (obstacle !== undefined) return this.answerToObstacle(obstacle)
+    if (obstacle !== undefined) return this.answerToObstacle(obstacle, found)
     const provided = entry.provided && service.service.provided.decode(entry.provided)
     if (typeof provided === "string") return this.unsupported(`in ${where}, ${provided}`)
     // An earlier call of the batch may have made something due.
@@ -364,7 +364,7 @@ export abstract class Evaluator extends MachineState {
     const decodeAgain = () => Option.getOrThrow(Exit.getSuccess(procedure.payload.decode(payload)))
     const seal = (exit: messages.Exit) => measureWithin(request, exit, this.limits, ownerOf(entry))
     const kept = service.call(name, procedure, decoded.value, decodeAgain, frame, seal)
-    return kept.exit._tag === "Died" && this.obstacle !== undefined ? this.answerToObstacle(this.obstacle) : kept
+    return kept.exit._tag === "Died" && this.obstacle !== undefined ? this.answerToObstacle(this.obstacle, found) : kept
   }
 
   private sweep(): void {

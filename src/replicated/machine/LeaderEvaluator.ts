@@ -16,8 +16,8 @@ import { storedStateOf, Upkeep } from "./deploy/Upkeep.ts"
 import { type Due, nothingDue } from "./DueWork.ts"
 import { type Evaluation, Evaluator, type Run } from "./Evaluator.ts"
 import type { Frame } from "./Frame.ts"
-import type { MachineState } from "./MachineState.ts"
-import { type Obstacle, refusalFor } from "./Obstacle.ts"
+import { type Located, type MachineState, mustNotWait } from "./MachineState.ts"
+import { inPlace, type Obstacle, refusalFor } from "./Obstacle.ts"
 import { effectsOf } from "./partitions/effects.ts"
 import type { Ownership } from "./partitions/Ownership.ts"
 import { removedFromStore } from "./rows/StoredTables.ts"
@@ -150,8 +150,9 @@ export class LeaderEvaluator extends Evaluator {
     return { _tag: "Invalid", problem }
   }
 
-  protected override answerToObstacle(obstacle: Obstacle): Answer {
-    return refusalFor(obstacle, this.policy.isDeploying)
+  /** Only the leader takes calls. If another member would do better, it hands over. */
+  protected override answerToObstacle(obstacle: Obstacle, located: Located): Answer {
+    return inPlace(refusalFor(obstacle, this.policy.isDeploying), mustNotWait(located))
   }
 
   protected override beginAfter(restoration: Restoration): void {

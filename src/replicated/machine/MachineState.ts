@@ -30,6 +30,10 @@ export interface Located {
   readonly procedure: Procedure
 }
 
+/** Whether a request for it is refused at once, because its whole service cannot be served. */
+export const mustNotWait = ({ procedure, service }: Located): boolean =>
+  procedure.failsFast === true && service.state.obstacle !== undefined
+
 const list = (names: Iterable<string>): string => Array.from(names).join(", ") || "none"
 
 /** The state after some batches. */

@@ -24,6 +24,15 @@ export const refusalFor = ({ isLasting, ...rest }: Obstacle, isDeploying: () => 
   ...isLasting && (rest.moved !== undefined || rest.code !== undefined || !isDeploying()) && { isFinal: true },
 })
 
+/**
+ * The refusal of a node that no other would better. If its client moved on, all its other requests would pause too. So this one
+ * waits by itself, unless it `mustNotWait`.
+ */
+export const inPlace = <Refusal extends Omit<Unavailable, "id">>(refusal: Refusal, mustNotWait = false): Refusal => {
+  if (refusal.isFinal === true || refusal.isPause === true || refusal.moved !== undefined) return refusal
+  return mustNotWait ? { ...refusal, isFinal: true } : { ...refusal, isPause: true }
+}
+
 /** Holds the obstacle that the running handler has met, if any. Such a run does not count, whatever it returns. */
 export interface Obstacles {
   met: Obstacle | undefined

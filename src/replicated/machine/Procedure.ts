@@ -19,6 +19,7 @@ import { Topics } from "../wire/watches.ts"
 import {
   accessOf,
   defectSchemaOf,
+  FailsFast,
   keysOf,
   OwnerOf,
   parseOptionsOf,
@@ -79,6 +80,7 @@ export interface Procedure {
   readonly access: ReturnType<typeof accessOf>
   readonly actorKeys?: ReturnType<typeof keysOf>
   readonly ownerOf?: OwnerOf | undefined
+  readonly failsFast?: boolean
   readonly bucketOf?: BucketOf | undefined
   readonly timeLimitMs: number
   readonly payload: SchemaCodec.JsonCodec<unknown>
@@ -213,6 +215,7 @@ const procedureOf = (service: Any, rpc: Rpc.Any): Procedure => {
     access: accessOf(rpc),
     actorKeys: keysOf(rpc),
     ownerOf: Context.get(annotations, OwnerOf),
+    failsFast: Context.get(annotations, FailsFast),
     bucketOf,
     timeLimitMs: Duration.toMillis(timeLimit.value),
     payload: codec(payloadSchema, "its payload", (schema) => unshared(schema, parseOptionsOf(rpc))),

@@ -256,7 +256,7 @@ export class StoredState extends State implements Data {
     }
   }
 
-  private codecAt({ definition, path }: Place): TableCodec | undefined {
+  codecAt({ definition, path }: Place): TableCodec | undefined {
     const name = ["state", ...path].join(".")
     return this.service.codecs().tables.find(({ codec }) => codec.definition === definition && codec.name === name)
       ?.codec

@@ -80,6 +80,14 @@ export const OwnerOf: Context.Reference<OwnerOf | undefined> = Context.Reference
   { defaultValue: () => undefined },
 )
 
+/**
+ * For callers that serve several services at once, and try again by themselves. If no member can serve this service for now,
+ * their request is refused, and does not wait for that to end.
+ */
+export const FailsFast: Context.Reference<boolean> = Context.Reference("@synod/synod/replicated/FailsFast", {
+  defaultValue: () => false,
+})
+
 /** The limit of due work, and of a procedure without the annotation. */
 export const defaultTimeLimitMs = 5000
 

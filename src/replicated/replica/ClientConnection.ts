@@ -16,7 +16,8 @@ import * as JsonLength from "../../model/JsonLength.ts"
 import { type Answer, type Call, Close, decoded, type Entry, KeepAlive, Open } from "../machine/Batch.ts"
 import { recognise } from "../machine/callers/repeats.ts"
 import * as ClusterVersion from "../machine/ClusterVersion.ts"
-import { refusalFor } from "../machine/Obstacle.ts"
+import { mustNotWait } from "../machine/MachineState.ts"
+import { inPlace, refusalFor } from "../machine/Obstacle.ts"
 import type * as Provided from "../machine/Provided.ts"
 import type { Fullness } from "../machine/Service.ts"
 import { nonceOfConnection } from "../machine/transactions/Room.ts"
@@ -277,14 +278,15 @@ export class ClientConnection implements Connection {
     const query = { request, accepted, provided, connection, isClosed: () => this.isClosed, congestion }
     const ageMs = () => consistency === "stale" ? reads.ageMs : 0
     const answer = (reading: Reading) => {
-      const response = this.refusalOf(request, reading) ?? messages.Answered({ id, exit: reading.exit, ageMs: ageMs() })
+      const response = this.refusalOf(request, accepted, reading) ??
+        messages.Answered({ id, exit: reading.exit, ageMs: ageMs() })
       longAnswers.whenReady(reading, () => respond(response))
     }
     const onParked = () => this.onParked(id)
     const beginLive = () => {
       const reader = new Reader(query, values)
       liveQueries.begin(reader, (result) => {
-        const refusal = this.refusalOf(request, result)
+        const refusal = this.refusalOf(request, accepted, result)
         return refusal === undefined ? subscriptions.answerLive(reader, result, ageMs()) : respond(refusal)
       }, onParked)
     }
@@ -304,9 +306,13 @@ export class ClientConnection implements Connection {
   /** The response to a query that has run, if this node must not give its answer. */
   private refusalOf(
     { consistency, id }: messages.Query,
+    { located }: Accepted,
     { hasToldTime, obstacle }: Pick<Reading, "hasToldTime" | "obstacle">,
   ): messages.Response | undefined {
-    if (obstacle !== undefined) return { ...refusalFor(obstacle, this.with.isDeploying), id }
+    if (obstacle !== undefined) {
+      const refusal = { ...refusalFor(obstacle, this.with.isDeploying), id }
+      return this.with.isAsGoodAsAny() ? inPlace(refusal, mustNotWait(located)) : refusal
+    }
     const referral = hasToldTime && consistency !== "stale" ? this.with.readClock.referral() : undefined
     return referral && { ...referral, id }
   }

@@ -199,7 +199,8 @@ export class Parts {
       isDeploying: () => commonServices.isDeploying,
     })
     this.ticker = new Ticker(machine, clock, timers, () => leader.tick(), setAlarm)
-    this.coordinator = clusters && new CommitCoordinator({ ...core, clusters, clock })
+    const isInTheWay = ({ name }: { readonly name: string }) => leader.evaluator?.upkeep.awaits(name) === true
+    this.coordinator = clusters && new CommitCoordinator({ ...core, clusters, clock, isInTheWay })
 
     const reads = this.reads = new Reads(log, hostClock, timers, (effect) => soon(() => fork(effect)))
     core.turns.isAwaitingLog = () => queue.isUnderWay || reads.isUnderWay
@@ -298,6 +299,7 @@ export class Parts {
       refusalOf: (call) => this.isLeader ? engine.refusalOf?.(call) : undefined,
       full: () => this.isLeader ? core.budget.full : undefined,
       isDeploying: () => this.commonServices.isDeploying,
+      isAsGoodAsAny: () => this.commonServices.isAsGoodAsAny,
       askStatus: (request, respond) => core.fork(Effect.map(statusFor(request), respond)),
       stopped: () => this.stopped,
       unavailable: () => this.stopped ?? this.retired ?? viewRequests.absence ?? this.voteless ?? this.obstacle,

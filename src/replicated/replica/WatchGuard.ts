@@ -13,6 +13,8 @@ import type { Queries, Query, Reading } from "./Queries.ts"
 
 export interface WatchGuardParts extends Pick<Core, "soon"> {
   readonly queries: Queries
+  /** Whether no other member could serve what this one cannot. */
+  readonly isAsGoodAsAny: () => boolean
 }
 
 /** The client of a watch. */
@@ -23,8 +25,12 @@ interface Caller {
   readonly respond: (response: messages.Response) => void
 }
 
-const refusalOf = ({ id, service }: messages.Watch, { exit, obstacle }: Reading): messages.Response | undefined => {
-  if (obstacle !== undefined) return messages.Unavailable({ id, why: obstacle.why })
+const refusalOf = (
+  { id, service }: messages.Watch,
+  { exit, obstacle }: Reading,
+  isPause: boolean,
+): messages.Response | undefined => {
+  if (obstacle !== undefined) return messages.Unavailable({ id, why: obstacle.why, ...isPause && { isPause } })
   if (exit._tag !== "Success") return messages.Invalid({ id, problem: `${service}.mayWatch died; the log says why` })
   const problem = `service "${service}" does not let this caller watch these topics`
   return exit.value === true ? undefined : messages.Invalid({ id, problem })
@@ -53,7 +59,7 @@ export class WatchGuard {
   /** Goes on if the present state lets the caller watch. Otherwise it sends the watch's last response. */
   check(then: () => void): void {
     this.with.queries.soon(this.query, undefined, (reading) => {
-      const refusal = refusalOf(this.watch, reading)
+      const refusal = refusalOf(this.watch, reading, this.with.isAsGoodAsAny())
       if (refusal !== undefined) this.respond(refusal)
       else if (!this.isOver) then()
     })

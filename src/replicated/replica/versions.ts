@@ -141,6 +141,8 @@ export class CommonServices {
   readonly digest: number
   readonly heard: Map<NodeId, Heard> = new Map()
   readonly with: CommonServicesDependencies
+  /** The nodes that have answered in the latest round. */
+  private reachable: ReadonlyArray<NodeId> = []
 
   constructor(dependencies: CommonServicesDependencies) {
     this.with = dependencies
@@ -152,6 +154,7 @@ export class CommonServices {
     others: ReadonlyArray<Reported>,
     isListed: (node: NodeId) => boolean,
   ): void {
+    this.reachable = others.map(({ node }) => node)
     for (const { comparesCallers = false, node, services: catalog } of others) {
       if (catalog === undefined) continue
       this.heard.set(node, { catalog, digest: this.with.digests.get(node), comparesCallers })
@@ -162,6 +165,13 @@ export class CommonServices {
   /** Whether some member may run other versions than this node. */
   get isDeploying(): boolean {
     return this.others.some((node) => this.with.digests.get(node) !== this.digest)
+  }
+
+  /** Whether it reaches a majority, and all members that it reaches run its versions. Then a client gains nothing by moving on. */
+  get isAsGoodAsAny(): boolean {
+    const { others } = this
+    const reached = others.filter((node) => this.reachable.includes(node))
+    return 2 * reached.length >= others.length && reached.every((node) => this.with.digests.get(node) === this.digest)
   }
 
   /** Whether this node's version of a service has a migration that older versions of Synod could not follow. */

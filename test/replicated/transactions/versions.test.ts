@@ -1,6 +1,6 @@
 /** A transaction that is open while another version of its service takes over. */
 import { expect, it } from "@effect/vitest"
-import { Schema } from "effect"
+import { Effect, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { Migration, ReadOnly, ReplicatedService, Table } from "@synod/synod"
 import { elsewhere, TransactionBench } from "./TransactionBench.ts"
@@ -72,7 +72,7 @@ for (const [committer, services] of Object.entries(versions)) {
   })
 }
 
-it("holds up a migration, which then converts its rows too", () => {
+it("holds up a migration if it has changed more than rows, and that converts its rows after the commit", () => {
   const bench = new TransactionBench(version(Old))
   const ticket = bench.begin(elsewhere)
   bench.call(ticket, "S.Set", { row: { id: 1, n: 5 } })
@@ -82,6 +82,76 @@ it("holds up a migration, which then converts its rows too", () => {
   bench.commit(ticket)
   bench.pass(1)
   expect([bench.peek("S.All"), bench.bench.defects]).toEqual([[1, { id: 1, n: 500 }], []])
+})
+
+const People = (row: Schema.Codec<{ id: number }, unknown>, migrations: Array<Migration.Migration> = []) => {
+  const state = Table.schema(row, { key: ({ id }) => id, unique: { mail: (one: any) => one.mail ?? one.id } })
+  return ReplicatedService.make("S", {
+    rpcs: RpcGroup.make(
+      Rpc.make("Set", { payload: { row } }),
+      Rpc.make("Remove", { payload: { id: Schema.Int } }),
+      Rpc.make("All", { success: Schema.Unknown }).annotate(ReadOnly, true),
+    ),
+    ...{ state, initial: Table.empty(state), migrations },
+    handlers: {
+      Set: (rows, { row }) => Effect.sync(() => [Table.set(rows, row), undefined]),
+      Remove: (rows, { id }) => Effect.sync(() => [Table.remove(rows, id), undefined]),
+      All: (rows) => Effect.sync(() => [rows, [...rows]]),
+    },
+  })
+}
+
+const [Named, Mailed] = [Schema.Struct({ name: Schema.String }), Schema.Struct({ mail: Schema.String })]
+const toMail = Migration.rows("mail", {
+  table: "state",
+  from: Named,
+  to: Mailed,
+  convert: ({ name }) => ({ mail: `${encodeURIComponent(name)}@x` }),
+})
+const [Before, After] = [Named, Mailed].map(({ fields }) => Schema.Struct({ id: Schema.Int, ...fields }))
+const migrated = People(After!, [toMail])
+
+/** A transaction with another home has added a row with this name, and has removed one. */
+const openDuringMigration = (name: string) => {
+  const bench = new TransactionBench(People(Before!))
+  for (const row of [{ id: 1, name: "ann" }, { id: 2, name: "bob" }]) bench.call(undefined, "S.Set", { row })
+  const ticket = bench.begin(elsewhere)
+  bench.call(ticket, "S.Set", { row: { id: 3, name } })
+  bench.call(ticket, "S.Remove", { id: 2 })
+  bench.restart([migrated])
+  for (let slices = 0; slices < 3; slices++) bench.pass(1)
+  return { bench, ticket }
+}
+
+it.each([["the same leader", undefined], ["a later one", [migrated]], ["one that lacks the service", []]])(
+  "has its rows converted once by a migration that does not wait for it, if %s commits",
+  (_, committer) => {
+    const { bench, ticket } = openDuringMigration("cat")
+    expect(bench.peek("S.All")).toEqual([{ id: 1, mail: "ann@x" }, { id: 2, mail: "bob@x" }])
+    if (committer !== undefined) bench.restart(committer)
+    bench.commit(ticket)
+    bench.restart([migrated])
+    expect([bench.peek("S.All"), bench.bench.defects]).toEqual([
+      [{ id: 1, mail: "ann@x" }, { id: 3, mail: "cat@x" }],
+      [],
+    ])
+  },
+)
+
+it("sees its converted rows, and keeps others from their new unique keys", () => {
+  const { bench, ticket } = openDuringMigration("cat")
+  expect(bench.call(ticket, "S.Set", { row: { id: 4, mail: "cat@x" } })).toMatchObject({ _tag: "Died" })
+  expect(bench.call(undefined, "S.Set", { row: { id: 5, mail: "cat@x" } })).toBe("waits")
+})
+
+it("holds up a migration that fails for one of its rows", () => {
+  const { bench, ticket } = openDuringMigration("\ud800")
+  expect(bench.call(undefined, "S.Remove", { id: 1 })).toMatchObject({
+    why: expect.stringContaining("waits for its migration"),
+  })
+  bench.abort(ticket)
+  bench.pass(1)
+  expect(bench.peek("S.All")).toEqual([{ id: 1, mail: "ann@x" }, { id: 2, mail: "bob@x" }])
 })
 
 it("a call that has waited for it is refused by a leader that lacks the procedure", () => {

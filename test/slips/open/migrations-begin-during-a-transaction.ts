@@ -32,12 +32,12 @@ const version = (...factors: ReadonlyArray<number>) =>
   })
 
 export const slip: Slip = {
-  mistake: "A migration waits only for transactions that have changed more than rows.",
+  mistake: "A migration does not convert the rows of open transactions.",
   hint: { service: "deploys" },
   edits: [{
     file: "src/replicated/machine/deploy/Upkeep.ts",
-    from: "uncommitted.some(Boolean)",
-    to: "uncommitted.some((writes) => writes?.rest !== undefined)",
+    from: "this.transactions.grant(open, Result.getOrThrow(grant))",
+    to: "void [open, grant]",
   }],
   witness: Effect.gen(function* () {
     const [prices, cluster] = [yield* version().client, yield* TestCluster]

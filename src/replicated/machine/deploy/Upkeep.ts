@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { Result } from "effect"
 import { violated } from "../../../internal/invariant.ts"
 import { knobs } from "../../../internal/knobs.ts"
 import { partAt } from "../../../model/storable/Storable.ts"
@@ -13,7 +14,9 @@ import { type TableCodec, without } from "../codec/TableCodec.ts"
 import type { ServiceInstance } from "../ServiceInstance.ts"
 import { withPart } from "../stored/Stored.ts"
 import { StoredState } from "../StoredState.ts"
-import type { TransactionRecords } from "../transactions/TransactionRecords.ts"
+import type { OpenTransaction } from "../transactions/OpenTransaction.ts"
+import type { Transactions } from "../transactions/Transactions.ts"
+import { conversionOf, mayConvert } from "./openRows.ts"
 import { bytesOfRow, Meter, type Resources } from "./room.ts"
 
 /** How far the backfill of a table has come. */
@@ -158,13 +161,15 @@ export class Upkeep {
   private readonly backfills: Map<ServiceInstance, Backfill>
   /** The services that may need something. */
   private readonly open: Map<ServiceInstance, Backfill>
-  private readonly transactions: TransactionRecords
+  /** The transactions whose rows a migration cannot convert. It begins when they have ended. */
+  private readonly awaited = new WeakSet<OpenTransaction>()
+  private readonly transactions: Transactions
   private readonly become: (service: ServiceInstance, state: StoredState) => void
   private readonly resources: Resources
 
   constructor(
     services: Iterable<ServiceInstance>,
-    transactions: TransactionRecords,
+    transactions: Transactions,
     become: Upkeep["become"],
     resources: Resources,
   ) {
@@ -204,6 +209,12 @@ export class Upkeep {
     return this.named(service)[1].progressOf(table)
   }
 
+  /** Whether a service cannot be served until the transaction with this name has ended. */
+  awaits(name: string): boolean {
+    const open = this.transactions.open.get(name)
+    return open !== undefined && this.awaited.has(open)
+  }
+
   /** What can be done now, if anything. */
   next(isCommon: IsCommon): Task | undefined {
     for (const [service, backfill] of this.open) {
@@ -212,12 +223,11 @@ export class Upkeep {
       const { name } = service.service
       const uncommitted = this.transactions.open.values().map(({ uncommitted }) => uncommitted.get(name))
       if (state.pending.length > 0 && state.obstacle?.isLasting === false) {
-        // The rows of an open transaction have the old form.
-        if (uncommitted.some(Boolean) || !state.pending.every((migration) => isCommon(name, migration.name))) continue
+        if (!state.pending.every((migration) => isCommon(name, migration.name)) || this.mustWait(service)) continue
         const mayBeLong = state.pending.some(({ table }) => table === undefined)
         const { permits, room } = this.resources.allowance
         if (mayBeLong && permits === "nothing") continue
-        return { mayBeLong, run: () => this.become(service, state.migrated(new Meter(room))) }
+        return { mayBeLong, run: () => this.migrate(service, new Meter(room)) }
       }
       if (!backfill.concerns(state)) this.open.delete(service)
       else if (backfill.canAdvance(state) && !uncommitted.some((writes) => writes?.rest?.patch !== undefined)) {
@@ -230,6 +240,35 @@ export class Upkeep {
   private named(name: string): readonly [ServiceInstance, Backfill] {
     return this.backfills.entries().find(([{ service }]) => service.name === name) ??
       violated(`there is no service "${name}"`)
+  }
+
+  /** The open transactions that have changed a service. Their rows have the old form. */
+  private writersOf({ service: { name } }: ServiceInstance) {
+    return Array.from(this.transactions.open.values()).flatMap((open) => {
+      const writes = open.uncommitted.get(name)
+      return writes === undefined ? [] : [{ open, writes }]
+    })
+  }
+
+  private mustWait(service: ServiceInstance): boolean {
+    const [{ pending }, writers] = [storedStateOf(service), this.writersOf(service)]
+    for (const { open, writes } of writers) if (!mayConvert(writes, pending)) this.awaited.add(open)
+    return writers.some(({ open }) => this.awaited.has(open))
+  }
+
+  /** Begins the pending migrations, unless they fail for a row of an open transaction. */
+  private migrate(service: ServiceInstance, meter: Meter): void {
+    const before = storedStateOf(service)
+    const state = before.migrated(meter)
+    if (state.obstacle !== undefined) return this.become(service, state)
+    const conversions = this.writersOf(service).map(({ open, writes }) => ({
+      open,
+      grant: Result.try(() => conversionOf(writes, before.pending, state, service.service)),
+    }))
+    for (const { grant, open } of conversions) if (Result.isFailure(grant)) this.awaited.add(open)
+    if (this.mustWait(service)) return
+    for (const { grant, open } of conversions) this.transactions.grant(open, Result.getOrThrow(grant))
+    this.become(service, state)
   }
 
   private advance(service: ServiceInstance, backfill: Backfill): void {

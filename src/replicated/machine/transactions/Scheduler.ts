@@ -52,7 +52,11 @@ const aborted = (problem: string): Answer => ({ _tag: "Invalid", problem, reason
 
 const abortedInQueue = "it waited for a lock until its timeout, or until it had to give way; see synod transactions"
 
-const queueIsFull: Answer = { _tag: "Unavailable", why: "too many calls wait for locks; try again later" }
+const queueIsFull: Answer = {
+  _tag: "Unavailable",
+  why: "too many calls wait for locks; try again later",
+  isPause: true,
+}
 
 /** The job has a place in the queue, so it may take effect later. */
 const waiting: Answer = { _tag: "Unknown", why: "it waits for the locks of a transaction (see synod transactions)" }

@@ -4,16 +4,13 @@
  * @module
  */
 import { Result } from "effect"
-import { compare } from "../../../model/table/Key.ts"
-import type { Row } from "../../../model/table/Rows.ts"
-import type { TableValue } from "../../../model/table/value.ts"
 import type { Isolation, Step } from "../Frame.ts"
 import { TableReads } from "../ReadSet.ts"
 import type { Call } from "../Service.ts"
 import type { ServiceInstance } from "../ServiceInstance.ts"
 import { diff } from "../stored/Patch.ts"
 import { type Place, tableAt } from "./Layout.ts"
-import { type Lock, LockSet, rangeOf, type WriteLock } from "./locks.ts"
+import { indexedOf, type Lock, LockSet, rangeOf } from "./locks.ts"
 import type { Grant } from "./OpenTransaction.ts"
 import { UncommittedWrites } from "./UncommittedWrites.ts"
 
@@ -35,14 +32,6 @@ interface Access {
   /** The locks for its changes. */
   locks: ReadonlyArray<Lock>
 }
-
-/** The keys of both versions of a row in the indexes. */
-const indexedOf = ({ definition }: TableValue, now: Row | undefined, before: Row | undefined): WriteLock["indexed"] =>
-  definition.indexes.flatMap((index) => {
-    const [to, from] = [now?.keyIn(index.name), before?.keyIn(index.name)]
-    const keys = to !== undefined && from !== undefined && compare(to, from) === 0 ? [to] : [to, from]
-    return keys.flatMap((key) => key === undefined ? [] : [[index.name, key] as const])
-  })
 
 /** The surroundings of one run. */
 export class SpeculativeRun implements Isolation<ServiceInstance> {
@@ -141,7 +130,7 @@ export class SpeculativeRun implements Isolation<ServiceInstance> {
         const stored = now && instance.state.storedRow(place, key, now, last)
         const differs = stored !== undefined && stored !== row && diff(stored, json) !== undefined
         writes.write(place.name, { key, row, json, stored: differs ? stored : undefined })
-        locks.push({ _tag: "Write", service, table: place.name, key, indexed: indexedOf(table, now, last) })
+        locks.push({ _tag: "Write", service, table: place.name, key, indexed: indexedOf(table.definition, now, last) })
       })
     }
     // Patches that set flags commute. A log of commands has whole rests instead, and one would undo another.

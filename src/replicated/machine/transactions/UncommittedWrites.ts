@@ -136,6 +136,15 @@ export class UncommittedWrites {
     return this.published.length
   }
 
+  /** The names of the places at which it has rows. */
+  get places(): Iterable<string> {
+    return this.tables.keys()
+  }
+
+  rowsAt(place: string): ReadonlyArray<Written> {
+    return [...(this.tables.get(place) ?? violated(`a transaction has no rows for ${place}`)).values()]
+  }
+
   /** The service's state as the transaction sees it. */
   valueOn({ service, state }: ServiceInstance): unknown {
     return this.overlay(service, this.baseOn(state), (row) => row)

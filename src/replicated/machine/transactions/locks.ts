@@ -4,7 +4,9 @@
  * @module
  */
 import { Schema } from "effect"
+import type { Definition } from "../../../model/table/Definition.ts"
 import { type AnyRange, compare, Cursor, Key, positionOf, type Side, sideOf } from "../../../model/table/Key.ts"
+import type { Row } from "../../../model/table/Rows.ts"
 import { firstThat } from "../../../model/table/tree.ts"
 import { maxTransactionLocks } from "../limits.ts"
 
@@ -297,3 +299,15 @@ export class LockTable<C extends Claim> {
     return undefined
   }
 }
+
+/** The keys of both versions of a row in the indexes. */
+export const indexedOf = (
+  definition: Definition,
+  now: Row | undefined,
+  before: Row | undefined,
+): WriteLock["indexed"] =>
+  definition.indexes.flatMap((index) => {
+    const [to, from] = [now?.keyIn(index.name), before?.keyIn(index.name)]
+    const keys = to !== undefined && from !== undefined && compare(to, from) === 0 ? [to] : [to, from]
+    return keys.flatMap((key) => key === undefined ? [] : [[index.name, key] as const])
+  })

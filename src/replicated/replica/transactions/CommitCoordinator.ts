@@ -1,6 +1,7 @@
 /**
  * The leader's part in two-phase commit. It tells other clusters of commits, and asks the homes of open transactions to
- * abort those that are wounded, or what has become of those that linger. Every order is safe to repeat, so a new leader
+ * abort those that are wounded, or what has become of those that linger. It also has those aborted that keep a
+ * migration from beginning. Every order is safe to repeat, so a new leader
  * just starts over.
  *
  * @module
@@ -42,6 +43,8 @@ interface Dependencies {
   readonly machine: Pick<StateMachine, "transactions">
   readonly clusters: Clusters
   readonly clock: Pick<ServiceClock, "nowMs">
+  /** Whether a service cannot be served until this transaction has ended. */
+  readonly isInTheWay: (open: OpenTransaction) => boolean
   readonly after: Timers["after"]
   readonly fork: (effect: Effect.Effect<void>) => void
 }
@@ -63,6 +66,7 @@ type Task = "tell" | "ask" | "forget"
 /** Works while its replica leads. */
 export class CommitCoordinator {
   private isLeading = false
+  private isAborting = false
   private cancelRound: (() => void) | undefined
   /** The transactions with another home that were open in the last round. */
   private seen: ReadonlySet<OpenTransaction> = new Set()
@@ -111,8 +115,20 @@ export class CommitCoordinator {
     const foreign = new Set(this.transactions.open.values().filter(({ isAtHome }) => !isAtHome))
     this.ask(foreign.values().filter((open) => open.isWounded || this.seen.has(open)))
     this.seen = foreign
+    this.abortOwn()
     for (const remote of this.remotes.values()) this.forget(remote)
     this.advanced()
+  }
+
+  /** Their clients try them again. */
+  private abortOwn(): void {
+    const { clusters, fork, isInTheWay } = this.with
+    const own = this.transactions.open.values().filter((open) => open.isAtHome && isInTheWay(open))
+    const attempts = Array.from(own.take(knobs.attemptsPerOrder), ({ ticket }) => ({ attempt: ticket, aborts: true }))
+    if (attempts.length === 0 || this.isAborting) return
+    this.isAborting = true
+    const order = Effect.ignore(clusters.send(null, { _tag: "Ask", attempts }), { log: "Debug" })
+    fork(Effect.map(order, () => void (this.isAborting = false)))
   }
 
   private tell(): void {
@@ -152,9 +168,9 @@ export class CommitCoordinator {
   private resolve(home: Cluster, asked: ReadonlyArray<OpenTransaction>): Effect.Effect<unknown, Unreachable> {
     const { send } = this.with.clusters
     const { nowMs } = this.with.clock
-    const attempts = asked.map(({ isWounded, sinceMs, ticket }) => ({
-      attempt: ticket,
-      aborts: isWounded || nowMs >= sinceMs + ticket.timeoutMs,
+    const attempts = asked.map((open) => ({
+      attempt: open.ticket,
+      aborts: open.isWounded || nowMs >= open.sinceMs + open.ticket.timeoutMs || this.with.isInTheWay(open),
     }))
     return Effect.flatMap(send(home, { _tag: "Ask", attempts }), ({ found, nowMs: homeMs }) => {
       const fates = found.map((fate, at) => fate === "open" && attempts[at]?.aborts === true ? "aborted" : fate)
