@@ -152,7 +152,8 @@ export class Applier {
   private apply({ commands, slot }: DecidedSlot<unknown>): boolean {
     if (slot !== this.end) violated(`the log has delivered slot ${slot} in place of ${this.end}`)
     this.isWithinSlot = true
-    const { engine } = this.with
+    const { checkpoints, engine } = this.with
+    checkpoints?.applying()
     commands.forEach((command, index) => this.sincePause += engine.apply(command, slot, index))
     const completion = engine.completion?.()
     if (completion !== undefined) throw new Incomplete(completion)

@@ -165,6 +165,8 @@ export class Checkpoints {
   private taken: ReadonlyArray<Checkpoint> = []
   private from = 0
   private second = 0
+  /** It stays true if a slot cannot be applied. The machine then holds half of that, which no peer would agree with. */
+  private isWithinSlot = false
   private readonly machine: StateMachine
 
   constructor(machine: StateMachine) {
@@ -173,7 +175,7 @@ export class Checkpoints {
 
   /** The latest checkpoints, and the present digests. Replicas that are at rest can compare those. */
   get latest(): ReadonlyArray<Checkpoint> {
-    return this.isAtOne ? this.taken : [...this.taken, this.present]
+    return this.isAtOne || this.isWithinSlot ? this.taken : [...this.taken, this.present]
   }
 
   /** Whether the last slot has ended with a checkpoint. */
@@ -181,8 +183,14 @@ export class Checkpoints {
     return this.end === this.taken.at(-1)?.end
   }
 
+  /** Notes that the next slot begins to change the state. */
+  applying(): void {
+    this.isWithinSlot = true
+  }
+
   /** Notes that the slots below `end` are applied. */
   applied(end: number): void {
+    this.isWithinSlot = false
     this.end = end
     if (secondOf(this.machine) === this.second) return
     this.taken = [...this.taken, this.present].slice(-maxCheckpoints)
