@@ -3,7 +3,7 @@ import { expect, it } from "@effect/vitest"
 import { Duration, Effect, Fiber, References, Schema, Stream } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { Actor, Job, Migration, ReadOnly, Transaction } from "@synod/synod"
-import { TestCluster } from "@synod/synod/testing"
+import { busyFor, TestCluster } from "@synod/synod/testing"
 import { startProcess } from "./jobs/fixture.ts"
 
 const rpcs = RpcGroup.make(
@@ -53,7 +53,7 @@ const program = (...migrations: Array<Migration.Migration>) => [counter(Healthy)
 
 const onCluster = <A, E, R>(test: Effect.Effect<A, E, R>) =>
   test.pipe(
-    Effect.provide(TestCluster.layer({ services: program() })),
+    Effect.provide(TestCluster.layer({ services: program(), timeLimits: true })),
     Effect.provideService(References.CurrentLoggers, new Set()),
   )
 
@@ -136,3 +136,23 @@ it.effect.each([["rows", ofRows, 1, 200], ["state", ofState, 2, 2]] as const)(
       expect([tries, yield* at("locked").Get()]).toEqual([expectedTries, expected])
     }).pipe(onCluster),
 )
+
+it.effect("a transaction with many rows for a slow step does not stop other types while they are converted", () =>
+  Effect.gen(function* () {
+    const [at, cluster] = [yield* Changed.client, yield* TestCluster]
+    const slow = Migration.rows("slow", {
+      table: "state.actors",
+      from: Value,
+      to: Value,
+      convert: (row) => (busyFor(10), row),
+    })
+    yield* at("first").Add()
+    const writes = Effect.forEach([...Array(200).keys()], (n) => at(`${n}`).Add())
+    yield* Effect.forkChild(
+      Transaction.run(Effect.andThen(writes, Effect.sleep("40 seconds")), { timeout: "1 minute" }),
+    )
+    yield* Effect.delay(cluster.deploy(program(slow)), "1 second")
+    const { Add } = (yield* Healthy.client)("a")
+    const waits = yield* Effect.replicateEffect(Effect.delay(msOf(Add()), 100), 80)
+    expect(Math.max(...waits)).toBeLessThan(1500)
+  }).pipe(onCluster))

@@ -199,7 +199,8 @@ export class Parts {
       isDeploying: () => commonServices.isDeploying,
     })
     this.ticker = new Ticker(machine, clock, timers, () => leader.tick(), setAlarm)
-    const isInTheWay = ({ name }: { readonly name: string }) => leader.evaluator?.upkeep.awaits(name) === true
+    const isInTheWay = ({ name }: { readonly name: string }) =>
+      leader.evaluator?.upkeep.transactions.isInTheWay(name) === true
     this.coordinator = clusters && new CommitCoordinator({ ...core, clusters, clock, isInTheWay })
 
     const reads = this.reads = new Reads(log, hostClock, timers, (effect) => soon(() => fork(effect)))

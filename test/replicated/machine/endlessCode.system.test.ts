@@ -1,13 +1,15 @@
 /** A new version whose code loops on stored data. The stops are real, but the long limits are shortened. */
-import { Result, Schema } from "effect"
+import { Effect, Result, Schema } from "effect"
+import { Rpc, RpcGroup } from "effect/rpc"
 import { describe, expect, it } from "vitest"
-import { Migration, Table } from "@synod/synod"
+import { Migration, ReadOnly, ReplicatedService, Table } from "@synod/synod"
 import { within } from "../../../src/internal/time/timeLimit.ts"
 import { Timers } from "../../../src/internal/time/Timers.ts"
 import { noKeys, Row } from "../../../src/model/table/Rows.ts"
 import { RowLimits, withinProcessorTime } from "../../../src/replicated/machine/codec/RowLimits.ts"
 import { watchdogOf } from "../../../src/replicated/replica/core.ts"
 import { Deployed } from "../Deployed.ts"
+import { elsewhere, TransactionBench } from "../transactions/TransactionBench.ts"
 
 /** Never ends for a negative number. */
 const bitsOf = (n: number) => {
@@ -71,6 +73,35 @@ describe.each(Object.entries(versions))("A row that loops in %s", (code, [schema
     },
   )
 })
+
+const shop = ([state, migrations]: typeof versions[string]) =>
+  ReplicatedService.make("S", {
+    rpcs: RpcGroup.make(
+      Rpc.make("Set", { payload: Item }),
+      Rpc.make("Size", { success: Schema.Int }).annotate(ReadOnly, true),
+    ),
+    ...{ state, initial: Table.empty(state), migrations },
+    handlers: {
+      Set: (items, item) => Effect.sync(() => [Table.set(items, item), undefined]),
+      Size: (items) => Effect.sync(() => [items, Table.size(items)]),
+    },
+  })
+
+it.each(Object.keys(versions))(
+  "an open transaction's row that loops in %s costs its limit once, and is committed",
+  (code) => {
+    const bench = new TransactionBench(shop([Items, []]))
+    bench.call(undefined, "S.Set", { id: 1, n: 1 })
+    const ticket = bench.begin(elsewhere)
+    bench.call(ticket, "S.Set", { id: 2, n: -1 })
+    bench.restart([shop(versions[code]!)])
+    const stops = limit(bench)
+    bench.pass(1)
+    bench.commit(ticket)
+    for (let slices = 0; slices < 5; slices++) bench.pass(1)
+    expect([bench.peek("S.Size"), stops]).toEqual([2, [1]])
+  },
+)
 
 it("the rows after an endless one still share their limits", () => {
   let limits = 0

@@ -72,7 +72,7 @@ for (const [committer, services] of Object.entries(versions)) {
   })
 }
 
-it("holds up a migration if it has changed more than rows, and that converts its rows after the commit", () => {
+it("keeps what it has changed outside tables, while a migration converts its rows", () => {
   const bench = new TransactionBench(version(Old))
   const ticket = bench.begin(elsewhere)
   bench.call(ticket, "S.Set", { row: { id: 1, n: 5 } })
@@ -85,7 +85,8 @@ it("holds up a migration if it has changed more than rows, and that converts its
 })
 
 const People = (row: Schema.Codec<{ id: number }, unknown>, migrations: Array<Migration.Migration> = []) => {
-  const state = Table.schema(row, { key: ({ id }) => id, unique: { mail: (one: any) => one.mail ?? one.id } })
+  const unique = { mail: (one: any) => one.mail }
+  const state = Table.schema(row, { key: ({ id }) => id, ...migrations.length > 0 && { unique } })
   return ReplicatedService.make("S", {
     rpcs: RpcGroup.make(
       Rpc.make("Set", { payload: { row } }),
@@ -153,6 +154,30 @@ it("holds up a migration that fails for one of its rows", () => {
   bench.pass(1)
   expect(bench.peek("S.All")).toEqual([{ id: 1, mail: "ann@x" }, { id: 2, mail: "bob@x" }])
 })
+
+const cents = Migration.rows("cents", {
+  table: "state.rows",
+  from: Old,
+  to: Old,
+  convert: (row) => ({ ...row, n: 100 * row.n }),
+})
+const Nothing = Schema.Struct({})
+const ofState = Migration.state("nothing", { from: Nothing, to: Nothing, convert: (same) => same })
+
+it.each([["a range of an index that a step of rows changes", cents], ["anything before a step of the state", ofState]])(
+  "holds up a migration until its timeout, if it has only read %s",
+  (_, step) => {
+    const bench = new TransactionBench(version(Old))
+    bench.call(undefined, "S.Set", { row: { id: 1, n: 5 } })
+    bench.call(bench.begin(elsewhere), "S.All")
+    bench.restart([version(Old, [step])])
+    const begunAfter = (ms: number) => {
+      for (const passMs of [ms, 1]) bench.pass(passMs)
+      return bench.bench.machine.recordOf("S").data.migrations
+    }
+    expect([begunAfter(4000), begunAfter(3000)]).toEqual([[], [step.name]])
+  },
+)
 
 it("a call that has waited for it is refused by a leader that lacks the procedure", () => {
   const bench = new TransactionBench(New)

@@ -35,8 +35,8 @@ export const slip: Slip = {
   mistake: "A migration does not convert the rows of open transactions.",
   hint: { service: "deploys" },
   edits: [{
-    file: "src/replicated/machine/deploy/Upkeep.ts",
-    from: "this.transactions.grant(open, Result.getOrThrow(grant))",
+    file: "src/replicated/machine/deploy/OpenTransactions.ts",
+    from: "this.transactions.grant(open, grant)",
     to: "void [open, grant]",
   }],
   witness: Effect.gen(function* () {

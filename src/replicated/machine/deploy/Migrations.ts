@@ -156,7 +156,7 @@ export class Migrations {
     if (other === undefined) {
       if (next === undefined) return undefined
       const why =
-        `service "${service}" waits for its migration "${next}", which begins once every member has it and it fits the data (see synod status)`
+        `service "${service}" waits for its migration "${next}", which begins once every member has it, it fits the data, and no transaction is in its way (see synod status)`
       return { why, isLasting: false }
     }
     const why = names.includes(other)

@@ -3,7 +3,6 @@
  *
  * @module
  */
-import { Result } from "effect"
 import { violated } from "../../../internal/invariant.ts"
 import { knobs } from "../../../internal/knobs.ts"
 import { partAt } from "../../../model/storable/Storable.ts"
@@ -14,9 +13,8 @@ import { type TableCodec, without } from "../codec/TableCodec.ts"
 import type { ServiceInstance } from "../ServiceInstance.ts"
 import { withPart } from "../stored/Stored.ts"
 import { StoredState } from "../StoredState.ts"
-import type { OpenTransaction } from "../transactions/OpenTransaction.ts"
 import type { Transactions } from "../transactions/Transactions.ts"
-import { conversionOf, mayConvert } from "./openRows.ts"
+import { OpenTransactions } from "./OpenTransactions.ts"
 import { bytesOfRow, Meter, type Resources } from "./room.ts"
 
 /** How far the backfill of a table has come. */
@@ -158,12 +156,12 @@ export const storedStateOf = ({ service, state }: ServiceInstance): StoredState 
 
 /** The migrations and backfills of one evaluator. */
 export class Upkeep {
+  readonly transactions: OpenTransactions
   private readonly backfills: Map<ServiceInstance, Backfill>
   /** The services that may need something. */
   private readonly open: Map<ServiceInstance, Backfill>
-  /** The transactions whose rows a migration cannot convert. It begins when they have ended. */
-  private readonly awaited = new WeakSet<OpenTransaction>()
-  private readonly transactions: Transactions
+  /** What a state becomes when its migrations begin. It is kept while the rows of transactions take several slices. */
+  private readonly migrated = new WeakMap<StoredState, StoredState>()
   private readonly become: (service: ServiceInstance, state: StoredState) => void
   private readonly resources: Resources
 
@@ -175,7 +173,7 @@ export class Upkeep {
   ) {
     this.backfills = new Map(Array.from(services, (service) => [service, new Backfill(resources)]))
     this.open = new Map(this.backfills)
-    this.transactions = transactions
+    this.transactions = new OpenTransactions(transactions)
     this.become = become
     this.resources = resources
   }
@@ -209,28 +207,22 @@ export class Upkeep {
     return this.named(service)[1].progressOf(table)
   }
 
-  /** Whether a service cannot be served until the transaction with this name has ended. */
-  awaits(name: string): boolean {
-    const open = this.transactions.open.get(name)
-    return open !== undefined && this.awaited.has(open)
-  }
-
   /** What can be done now, if anything. */
   next(isCommon: IsCommon): Task | undefined {
     for (const [service, backfill] of this.open) {
       if (service.dueWork.isSuspended) continue
       const state = storedStateOf(service)
       const { name } = service.service
-      const uncommitted = this.transactions.open.values().map(({ uncommitted }) => uncommitted.get(name))
       if (state.pending.length > 0 && state.obstacle?.isLasting === false) {
-        if (!state.pending.every((migration) => isCommon(name, migration.name)) || this.mustWait(service)) continue
+        if (!state.pending.every((migration) => isCommon(name, migration.name))) continue
+        if (this.transactions.holdUp(name, state.pending)) continue
         const mayBeLong = state.pending.some(({ table }) => table === undefined)
         const { permits, room } = this.resources.allowance
         if (mayBeLong && permits === "nothing") continue
         return { mayBeLong, run: () => this.migrate(service, new Meter(room)) }
       }
       if (!backfill.concerns(state)) this.open.delete(service)
-      else if (backfill.canAdvance(state) && !uncommitted.some((writes) => writes?.rest?.patch !== undefined)) {
+      else if (backfill.canAdvance(state) && !this.transactions.holdUpBackfill(name)) {
         return { mayBeLong: false, run: () => this.advance(service, backfill) }
       }
     }
@@ -242,33 +234,15 @@ export class Upkeep {
       violated(`there is no service "${name}"`)
   }
 
-  /** The open transactions that have changed a service. Their rows have the old form. */
-  private writersOf({ service: { name } }: ServiceInstance) {
-    return Array.from(this.transactions.open.values()).flatMap((open) => {
-      const writes = open.uncommitted.get(name)
-      return writes === undefined ? [] : [{ open, writes }]
-    })
-  }
-
-  private mustWait(service: ServiceInstance): boolean {
-    const [{ pending }, writers] = [storedStateOf(service), this.writersOf(service)]
-    for (const { open, writes } of writers) if (!mayConvert(writes, pending)) this.awaited.add(open)
-    return writers.some(({ open }) => this.awaited.has(open))
-  }
-
-  /** Begins the pending migrations, unless they fail for a row of an open transaction. */
+  /** Begins the pending migrations, once the rows of open transactions have passed them. */
   private migrate(service: ServiceInstance, meter: Meter): void {
     const before = storedStateOf(service)
-    const state = before.migrated(meter)
-    if (state.obstacle !== undefined) return this.become(service, state)
-    const conversions = this.writersOf(service).map(({ open, writes }) => ({
-      open,
-      grant: Result.try(() => conversionOf(writes, before.pending, state, service.service)),
-    }))
-    for (const { grant, open } of conversions) if (Result.isFailure(grant)) this.awaited.add(open)
-    if (this.mustWait(service)) return
-    for (const { grant, open } of conversions) this.transactions.grant(open, Result.getOrThrow(grant))
-    this.become(service, state)
+    const state = this.migrated.get(before) ?? before.migrated(meter)
+    this.migrated.set(before, state)
+    const beginning = { service: service.service, steps: before.pending, state }
+    if (state.obstacle !== undefined || this.transactions.convert(beginning, this.resources.beginSlice())) {
+      this.become(service, state)
+    }
   }
 
   private advance(service: ServiceInstance, backfill: Backfill): void {

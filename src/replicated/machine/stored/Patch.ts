@@ -56,6 +56,13 @@ export const isBracketed = (patch: Field): patch is Extract<Field, ReadonlyArray
 
 const isEmpty = (patch: Field): patch is readonly [] => isBracketed(patch) && patch.length === 0
 
+/** Whether it may change or move a table. One that only sets plain fields does not. */
+export const changesTables = (patch: Field): boolean => {
+  if (typeof patch !== "object" || patch === null) return false
+  if (!isBracketed(patch)) return Object.values(patch).some(changesTables)
+  return patch[0] === "reorder" && patch.length === 3 ? changesTables(patch[2]) : patch.length !== 1
+}
+
 /** About the length of its JSON. */
 export const lengthOf = (patch: Patch | undefined): number =>
   patch === undefined ? 0 : JsonLength.of(patch as Schema.Json)

@@ -53,6 +53,11 @@ export class Transactions extends TransactionRecords {
     this.effects = effects
   }
 
+  /** The service's time. */
+  get nowMs(): number {
+    return this.effects.nowMs()
+  }
+
   /** The changes since the last call. */
   takeWrites(): ReadonlyArray<TransactionWrite> {
     const { writes } = this
