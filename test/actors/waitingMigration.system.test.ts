@@ -12,8 +12,8 @@ const rpcs = RpcGroup.make(
   Rpc.make("Get", { success: Schema.Int }).annotate(ReadOnly, true),
 )
 const [Healthy, Changed] = [
-  Actor.make("Healthy", { key: Schema.String, rpcs }),
-  Actor.make("Changed", { key: Schema.String, rpcs }),
+  Actor.make("Healthy" as string, { key: Schema.String, rpcs }),
+  Actor.make("Changed" as string, { key: Schema.String, rpcs }),
 ]
 
 const attempts = { running: 0, most: 0 }

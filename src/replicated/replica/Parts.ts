@@ -199,9 +199,7 @@ export class Parts {
       isDeploying: () => commonServices.isDeploying,
     })
     this.ticker = new Ticker(machine, clock, timers, () => leader.tick(), setAlarm)
-    const isInTheWay = ({ name }: { readonly name: string }) =>
-      leader.evaluator?.upkeep.transactions.isInTheWay(name) === true
-    this.coordinator = clusters && new CommitCoordinator({ ...core, clusters, clock, isInTheWay })
+    this.coordinator = clusters && new CommitCoordinator({ ...core, clusters, clock, isInTheWay: leader.isInTheWay })
 
     const reads = this.reads = new Reads(log, hostClock, timers, (effect) => soon(() => fork(effect)))
     core.turns.isAwaitingLog = () => queue.isUnderWay || reads.isUnderWay

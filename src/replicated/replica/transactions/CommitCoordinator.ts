@@ -43,8 +43,8 @@ interface Dependencies {
   readonly machine: Pick<StateMachine, "transactions">
   readonly clusters: Clusters
   readonly clock: Pick<ServiceClock, "nowMs">
-  /** Whether a service cannot be served until this transaction has ended. */
-  readonly isInTheWay: (open: OpenTransaction) => boolean
+  /** Whether a migration or an index waits for the end of the transaction with this name. */
+  readonly isInTheWay: (name: string) => boolean
   readonly after: Timers["after"]
   readonly fork: (effect: Effect.Effect<void>) => void
 }
@@ -123,7 +123,7 @@ export class CommitCoordinator {
   /** Their clients try them again. */
   private abortOwn(): void {
     const { clusters, fork, isInTheWay } = this.with
-    const own = this.transactions.open.values().filter((open) => open.isAtHome && isInTheWay(open))
+    const own = this.transactions.open.values().filter((open) => open.isAtHome && isInTheWay(open.name))
     const attempts = Array.from(own.take(knobs.attemptsPerOrder), ({ ticket }) => ({ attempt: ticket, aborts: true }))
     if (attempts.length === 0 || this.isAborting) return
     this.isAborting = true
@@ -170,7 +170,7 @@ export class CommitCoordinator {
     const { nowMs } = this.with.clock
     const attempts = asked.map((open) => ({
       attempt: open.ticket,
-      aborts: open.isWounded || nowMs >= open.sinceMs + open.ticket.timeoutMs || this.with.isInTheWay(open),
+      aborts: open.isWounded || nowMs >= open.sinceMs + open.ticket.timeoutMs || this.with.isInTheWay(open.name),
     }))
     return Effect.flatMap(send(home, { _tag: "Ask", attempts }), ({ found, nowMs: homeMs }) => {
       const fates = found.map((fate, at) => fate === "open" && attempts[at]?.aborts === true ? "aborted" : fate)
