@@ -165,7 +165,7 @@ export class CommitCoordinator {
    * Asks the home of these transactions, and finishes those that have ended. It tells the home to abort those whose
    * timeout has passed here. A home that no call has reached knows only their deadline, which may be far ahead.
    */
-  private resolve(home: Cluster, asked: ReadonlyArray<OpenTransaction>): Effect.Effect<unknown, Unreachable> {
+  private resolve(home: Cluster, asked: ReadonlyArray<OpenTransaction>): Effect.Effect<void, Unreachable> {
     const { send } = this.with.clusters
     const { nowMs } = this.with.clock
     const attempts = asked.map((open) => ({
@@ -178,7 +178,8 @@ export class CommitCoordinator {
       const namesOf = (fate: string) => asked.filter((_, at) => fates[at] === fate).map(({ name }) => name)
       const committed = namesOf("committed")
       const aborted = namesOf("aborted")
-      return committed.length + aborted.length === 0 ? Effect.void : send(null, { _tag: "Finish", committed, aborted })
+      if (committed.length + aborted.length === 0) return Effect.void
+      return Effect.asVoid(send(null, { _tag: "Finish", committed, aborted }))
     })
   }
 
