@@ -11,7 +11,6 @@ import { lentRows } from "../../model/table/Rows.ts"
 import * as Partitions from "../wire/partitions.ts"
 import * as TransactionWire from "../wire/transactions.ts"
 import type { Answer, Batch, Call, Head, Restoration } from "./Batch.ts"
-import { checkRows } from "./deploy/OpenTransactions.ts"
 import { movesBetween } from "./deploy/room.ts"
 import { storedStateOf, Upkeep } from "./deploy/Upkeep.ts"
 import { type Due, nothingDue } from "./DueWork.ts"
@@ -210,10 +209,9 @@ export class LeaderEvaluator extends Evaluator {
   protected override commitWrites(writes: UncommittedWrites, as: "asItIs" | "committed"): void {
     const { service: name } = writes
     const service = this.services.get(name)
-    const result = service && Result.getOrUndefined(Result.try(() => {
-      if (writes.isInherited) checkRows(writes, storedStateOf(service), service.service)
-      return writes[as](service)
-    }))
+    const result = service && !writes.isRefused
+      ? Result.getOrUndefined(Result.try(() => writes[as](service)))
+      : undefined
     if (result !== undefined) return this.commit([result])
     const data = writes.storedOn(service ? storedStateOf(service) : this.foreign.get(name) ?? this.writtenOf(name).data)
     for (const changes of writes.changes) this.published.push({ service: name, changes, topics: [] })

@@ -199,7 +199,7 @@ export class Parts {
       isDeploying: () => commonServices.isDeploying,
     })
     this.ticker = new Ticker(machine, clock, timers, () => leader.tick(), setAlarm)
-    this.coordinator = clusters && new CommitCoordinator({ ...core, clusters, clock, isInTheWay: leader.isInTheWay })
+    this.coordinator = clusters && new CommitCoordinator({ ...core, clusters, clock })
 
     const reads = this.reads = new Reads(log, hostClock, timers, (effect) => soon(() => fork(effect)))
     core.turns.isAwaitingLog = () => queue.isUnderWay || reads.isUnderWay

@@ -55,7 +55,6 @@ it("the aborts that a cluster asks of a home count for their client until they e
     machine: { transactions: own },
     clusters: { knows: () => true, check: () => Effect.void, send },
     clock: { nowMs: 0 },
-    isInTheWay: () => false,
     after: (ms, run) => (timers.set(run, ms), () => timers.delete(run)),
     fork: Effect.runSync,
   })

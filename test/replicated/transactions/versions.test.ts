@@ -84,9 +84,13 @@ it("keeps what it has changed outside tables, while a migration converts its row
   expect([bench.peek("S.All"), bench.bench.defects]).toEqual([[1, { id: 1, n: 500 }], []])
 })
 
-const People = (row: Schema.Codec<{ id: number }, unknown>, migrations: Array<Migration.Migration> = []) => {
-  const unique = { mail: (one: any) => one.mail }
-  const state = Table.schema(row, { key: ({ id }) => id, ...migrations.length > 0 && { unique } })
+const People = (
+  row: Schema.Codec<{ id: number; mail?: string; name?: string }, unknown>,
+  migrations: Array<Migration.Migration> = [],
+  indexed?: "mail" | "name",
+) => {
+  const unique = indexed && { [indexed]: (one: typeof row.Type) => one[indexed] }
+  const state = Table.schema(row, { key: ({ id }) => id, ...unique && { unique } })
   return ReplicatedService.make("S", {
     rpcs: RpcGroup.make(
       Rpc.make("Set", { payload: { row } }),
@@ -110,7 +114,7 @@ const toMail = Migration.rows("mail", {
   convert: ({ name }) => ({ mail: `${encodeURIComponent(name)}@x` }),
 })
 const [Before, After] = [Named, Mailed].map(({ fields }) => Schema.Struct({ id: Schema.Int, ...fields }))
-const migrated = People(After!, [toMail])
+const migrated = People(After!, [toMail], "mail")
 
 /** A transaction with another home has added a row with this name, and has removed one. */
 const openDuringMigration = (name: string) => {
@@ -139,10 +143,40 @@ it.each([["the same leader", undefined], ["a later one", [migrated]], ["one that
   },
 )
 
-it("sees its converted rows, and keeps others from their new unique keys", () => {
+it("makes no further call after a migration of an indexed field, and keeps others from its keys in the new index", () => {
   const { bench, ticket } = openDuringMigration("cat")
-  expect(bench.call(ticket, "S.Set", { row: { id: 4, mail: "cat@x" } })).toMatchObject({ _tag: "Died" })
-  expect(bench.call(undefined, "S.Set", { row: { id: 5, mail: "cat@x" } })).toBe("waits")
+  expect(bench.call(ticket, "S.Set", { row: { id: 4, mail: "dan@x" } })).toBe("aborted")
+  const [added, removed] = ["cat@x", "bob@x"].map((mail) => bench.call(undefined, "S.Set", { row: { id: 5, mail } }))
+  expect([added, removed]).toEqual(["waits", "waits"])
+})
+
+it.each([["another index", People(Before!, [], "name"), "aborted"], ["the same ones", People(Before!), "open"]])(
+  "has its fate decided by the indexes of the next version, if it has written a row: %s",
+  (_, next, fate) => {
+    const bench = new TransactionBench(People(Before!))
+    bench.call(undefined, "S.Set", { row: { id: 1, name: "ann" } })
+    const ticket = bench.begin()
+    bench.call(ticket, "S.Set", { row: { id: 2, name: "bob" } })
+    bench.restart([next])
+    expect(bench.commit(ticket)).toEqual([fate])
+  },
+)
+
+it("keeps others from its key in a new index, if another cluster decides", () => {
+  const bench = new TransactionBench(People(Before!))
+  bench.call(undefined, "S.Set", { row: { id: 1, name: "ann" } })
+  bench.call(bench.begin(elsewhere), "S.Set", { row: { id: 2, name: "bob" } })
+  bench.restart([People(Before!, [], "name")])
+  const answers = ["cat", "bob"].map((name, at) => bench.call(undefined, "S.Set", { row: { id: 3 + at, name } }))
+  expect(answers).toEqual([null, "waits"])
+})
+
+it("is aborted at its home by a version that cannot decode its row, so that no index must be built again", () => {
+  const bench = new TransactionBench(New)
+  const ticket = bench.begin()
+  bench.call(ticket, "S.Set", { row })
+  bench.restart([version(Old)])
+  expect(bench.commit(ticket)).toEqual(["aborted"])
 })
 
 it("holds up a migration that fails for one of its rows", () => {

@@ -36,8 +36,8 @@ export const slip: Slip = {
   hint: { service: "deploys" },
   edits: [{
     file: "src/replicated/machine/deploy/OpenTransactions.ts",
-    from: "this.transactions.grant(open, grant)",
-    to: "void [open, grant]",
+    from: "this.transactions.grant(open, { lockSet: new LockSet(), uncommitted: [done] })",
+    to: "void [open, done]",
   }],
   witness: Effect.gen(function* () {
     const [prices, cluster] = [yield* version().client, yield* TestCluster]

@@ -1,111 +1,110 @@
 /**
  * Deals with the transactions that are open while another version of a service takes over.
  *
- * A service must not wait for one, since its home may be down. So a migration begins beside it if its locks keep their meaning,
- * and converts its rows too. Any other is *in the way*: the leader has it aborted, and its client tries it again.
+ * One goes on only if this version can read its rows, and its locks keep their meaning. Any other is *evicted*, and its client
+ * tries it again. If another cluster is its home, it may have committed already, and that cluster may be down. A service must not
+ * wait for that. So the leader also converts its rows, and locks their keys in this version's indexes.
  *
  * @module
  */
-import { Result } from "effect"
-import { violated } from "../../../internal/invariant.ts"
-import { noKeys, Row } from "../../../model/table/Rows.ts"
+import { Equal, Result } from "effect"
+import { partAt } from "../../../model/storable/Storable.ts"
+import { Rows } from "../../../model/table/Rows.ts"
 import type { IsOver } from "../../../model/table/tree.ts"
-import type { TableCodec } from "../codec/TableCodec.ts"
-import type { Compiled } from "../Procedure.ts"
 import type { Written } from "../State.ts"
 import { changesTables } from "../stored/Patch.ts"
-import type { StoredState } from "../StoredState.ts"
-import { type Place, tableAt } from "../transactions/Layout.ts"
-import { indexedOf, type Lock, LockSet } from "../transactions/locks.ts"
-import type { Grant, OpenTransaction } from "../transactions/OpenTransaction.ts"
+import { type Lock, LockSet } from "../transactions/locks.ts"
+import type { OpenTransaction } from "../transactions/OpenTransaction.ts"
 import type { Transactions } from "../transactions/Transactions.ts"
 import { UncommittedWrites } from "../transactions/UncommittedWrites.ts"
 import type { Migration } from "./Migration.ts"
+import { converted, locksOn, tablesIn, verdictOn, type Version } from "./uncommittedRows.ts"
 
 type Steps = ReadonlyArray<Migration>
 
 /** The service's time may run faster than a client's clock, by less than this factor. */
 const drift = 1.25
 
-/** How many of these steps convert the table at the place with this name. */
-const countAt = (place: string, steps: Steps): number => {
-  const table = ["state", ...JSON.parse(place)].join(".")
-  return steps.filter((step) => step.table === table).length
-}
+/** The name that migrations and codecs have for the table at the place with this name. */
+const tableOf = (place: string): string => ["state", ...JSON.parse(place)].join(".")
+
+const countAt = (place: string, steps: Steps): number => steps.filter(({ table }) => table === tableOf(place)).length
+
+const areOfRows = (steps: Steps): boolean => steps.every(({ table }) => table !== undefined)
+
+const isOnIndex = (lock: Lock): lock is Extract<Lock, { readonly _tag: "Range" }> =>
+  lock._tag === "Range" && lock.range.index !== undefined
 
 /** A step of rows keeps their keys, but not those in indexes. A step of the state may move anything. */
 const outlasts = (lock: Lock, steps: Steps): boolean =>
-  steps.every(({ table }) => table !== undefined) &&
-  (lock._tag !== "Range" || lock.range.index === undefined || countAt(lock.table, steps) === 0)
+  areOfRows(steps) && !(isOnIndex(lock) && countAt(lock.table, steps) > 0)
 
 /** Whether they change a table otherwise than row by row. They would then undo what upkeep has done to it. */
 const replaceTables = ({ rest }: UncommittedWrites): boolean =>
   rest !== undefined && (rest.patch === undefined || changesTables(rest.patch))
 
-/** A row that a transaction has set, and its table in some state. */
-interface Placed {
-  readonly place: Place
-  readonly codec: TableCodec | undefined
-  readonly written: Written
-}
+/** The tables that are stored with other indexes than this version has. */
+const reindexedIn = ({ state }: Version): ReadonlyArray<string> =>
+  state.tables.filter(({ codec, path }) => {
+    const stored = partAt(state.stored, path)
+    return stored instanceof Rows && !Equal.equals(stored.header.built, codec.definition.header.built)
+  }).map(({ codec }) => codec.name)
 
-/** Throws if this version lacks one of their tables. */
-const rowsIn = (writes: UncommittedWrites, state: StoredState, { layout }: Compiled): ReadonlyArray<Placed> =>
-  Array.from(writes.places).flatMap((name) => {
-    const place = layout().places.find((one) => one.name === name)
-    if (place === undefined) throw new Error(`there is no table at ${name}`)
-    const codec = state.codecAt(place)
-    return writes.rowsAt(name).filter(({ json }) => json !== undefined).map((written) => ({ place, codec, written }))
-  })
-
-/** A row after the latest so many migrations of its table, with its keys in indexes. Throws if any of that fails or overruns. */
-const renewed = (
-  { codec, place, written: { json, key, stored = json } }: Placed,
-  state: StoredState,
-  steps: number,
-) => {
-  const { header } = tableAt(state.value, place).rows
-  const version = header.migrations.length - steps
-  if (codec === undefined || stored === undefined || version < 0) throw new Error("its table is not stored yet")
-  const renew = () => codec.indexed(key, new Row(stored, noKeys, 0, version), header, state.reader)
-  return Result.getOrThrow(codec.limitsIn(state.reader).stepByStep(renew))
-}
-
-/** Runs this version's code on the rows that another leader has written, under time limits. Throws if a commit must not run that. */
-export const checkRows = (writes: UncommittedWrites, state: StoredState, service: Compiled): void => {
-  for (const row of rowsIn(writes, state, service)) {
-    if (row.codec?.limitsIn(state.reader).isSuspect === true) throw new Error("the code of its table may be endless")
-    if (row.codec !== undefined) renewed(row, state, 0)
+/** Gives the new forms of a transaction's rows, with the names of their places. */
+function* conversionOf(
+  writes: UncommittedWrites,
+  version: Version,
+  steps: Steps,
+): Generator<readonly [string, Written]> {
+  for (const [place, written] of tablesIn(writes, version)) {
+    const count = countAt(place.name, steps)
+    if (count > 0) { for (const row of converted(place, written, version, count)) yield [place.name, row] }
   }
 }
 
-/** The migrations that are about to begin, and the state in which they have. */
-export interface Beginning {
-  readonly service: Compiled
-  readonly steps: Steps
-  readonly state: StoredState
+/** The rows of a transaction that are converted so far, and the work that remains. */
+interface Conversion {
+  readonly done: UncommittedWrites
+  readonly rest: Iterator<readonly [string, Written]>
 }
 
 export class OpenTransactions {
-  private readonly inTheWay = new WeakSet<OpenTransaction>()
-  private readonly unconvertible = new WeakSet<OpenTransaction>()
-  /** The new forms of rows, until their migration begins. */
-  private readonly converted = new WeakMap<Written, Row>()
+  private readonly conversions = new WeakMap<UncommittedWrites, Conversion | "failed">()
   private readonly transactions: Transactions
 
   constructor(transactions: Transactions) {
     this.transactions = transactions
   }
 
-  /** Whether the transaction with this name should be aborted. */
-  isInTheWay(name: string): boolean {
-    const open = this.transactions.open.get(name)
-    return open !== undefined && this.inTheWay.has(open)
+  /** Whether a batch is needed to evict some. */
+  get hasNews(): boolean {
+    return this.transactions.toEvict.size > 0
+  }
+
+  /** Looks at those that have used a service, before this version serves it. Call it outside any time limit. */
+  review(version: Version, isOver: IsOver): void {
+    const { name } = version.service
+    const users = this.transactions.open.values().filter(({ lockSet }) => lockSet.marks.has(`Shared ${name}`)).toArray()
+    if (users.length === 0) return
+    const reindexed = reindexedIn(version)
+    const isVoid = (lock: Lock) =>
+      lock.service === name && (lock._tag === "Write" || isOnIndex(lock)) && reindexed.includes(tableOf(lock.table))
+    for (const open of users) {
+      const hasVoidLocks = reindexed.length > 0 && open.lockSet.locks.some(isVoid)
+      const writes = open.uncommitted.get(name)
+      if (hasVoidLocks) this.transactions.evict(open)
+      if (writes === undefined || (hasVoidLocks && open.isAtHome)) continue
+      const verdict = verdictOn(writes, version, isOver)
+      // Its commit would run the same code in one step. Without new indexes, that is quicker than building the old ones again.
+      writes.isRefused = verdict === "faulty" || (verdict === "slow" && hasVoidLocks)
+      if (verdict !== "sound" || !writes.fits(version.service)) this.transactions.evict(open)
+      if (hasVoidLocks) this.lockAgain(open, writes, version)
+    }
   }
 
   /** Whether the rows and indexes of a service must stay as they are, until some transactions have ended. */
   holdUpBackfill(service: string): boolean {
-    return this.markIf(({ uncommitted }) => {
+    return this.evictIf(({ uncommitted }) => {
       const writes = uncommitted.get(service)
       return writes !== undefined && replaceTables(writes)
     })
@@ -113,35 +112,57 @@ export class OpenTransactions {
 
   /** Whether these steps must not begin until some transactions have ended. */
   holdUp(service: string, steps: Steps): boolean {
-    return this.markIf((open) => !this.keepsLocks(open, service, steps) || !this.mayConvert(open, service, steps))
+    return this.evictIf((open) => !this.keepsLocks(open, service, steps) || !this.mayConvert(open, service, steps))
   }
 
-  /** Converts a slice of their rows. Once all are converted, it stores them and returns true. Then the steps must begin at once. */
-  convert(beginning: Beginning, isOver: IsOver): boolean {
-    const grants = new Map<OpenTransaction, Grant>()
-    let rows = 0
-    // Each slice converts at least one row.
-    const mustStop = () => rows++ > 0 && isOver()
+  /**
+   * Converts a slice of their rows, for the version in which these steps have begun. Once all are converted, it stores them and
+   * returns true. Then the steps must begin at once.
+   */
+  convert(version: Version, steps: Steps, isOver: IsOver): boolean {
+    const results = new Map<OpenTransaction, UncommittedWrites>()
     for (const open of this.transactions.open.values()) {
-      const writes = open.uncommitted.get(beginning.service.name)
+      const writes = open.uncommitted.get(version.service.name)
       if (writes === undefined) continue
-      const grant = Result.try(() => this.grantFor(writes, beginning, mustStop))
-      if (Result.isFailure(grant)) this.unconvertible.add(open)
-      if (Result.isFailure(grant) || grant.success === undefined) {
+      const result = this.advance(writes, version, steps, isOver)
+      if (result === undefined) {
         // An abort is probably quicker than the remaining slices.
-        this.inTheWay.add(open)
+        this.transactions.evict(open)
         return false
       }
-      grants.set(open, grant.success)
+      results.set(open, result)
     }
-    for (const [open, grant] of grants) this.transactions.grant(open, grant)
+    for (const [open, done] of results) this.transactions.grant(open, { lockSet: new LockSet(), uncommitted: [done] })
     return true
   }
 
-  private markIf(isBlocker: (open: OpenTransaction) => boolean): boolean {
-    const blockers = this.transactions.open.values().filter(isBlocker).toArray()
-    for (const open of blockers) this.inTheWay.add(open)
-    return blockers.length > 0
+  /** The converted rows; `undefined` if one has failed, or the slice is over. */
+  private advance(writes: UncommittedWrites, version: Version, steps: Steps, isOver: IsOver) {
+    const conversion = this.conversions.get(writes) ??
+      { done: new UncommittedWrites(writes.service), rest: conversionOf(writes, version, steps) }
+    this.conversions.set(writes, conversion)
+    if (conversion === "failed") return undefined
+    do {
+      const next = Result.try(() => conversion.rest.next())
+      if (Result.isFailure(next)) return void this.conversions.set(writes, "failed")
+      if (next.success.done === true) return conversion.done
+      conversion.done.write(...next.success.value)
+    } while (!isOver())
+    return undefined
+  }
+
+  private lockAgain(open: OpenTransaction, writes: UncommittedWrites, version: Version): void {
+    const locks = Result.try(() => tablesIn(writes, version).flatMap(([place, rows]) => locksOn(place, rows, version)))
+    const lockSet = new LockSet(
+      Result.getOrElse(locks, () => [{ _tag: "Exclusive", service: writes.service } as const]),
+    )
+    this.transactions.grant(open, { lockSet, uncommitted: [] })
+  }
+
+  private evictIf(isInTheWay: (open: OpenTransaction) => boolean): boolean {
+    const found = this.transactions.open.values().filter(isInTheWay).toArray()
+    for (const open of found) this.transactions.evict(open)
+    return found.length > 0
   }
 
   /** After its timeout, a transaction has committed already or never will. What it has read then needs no protection. */
@@ -150,27 +171,9 @@ export class OpenTransactions {
       lockSet.locks.every((lock) => lock.service !== service || outlasts(lock, steps))
   }
 
-  private mayConvert(open: OpenTransaction, service: string, steps: Steps): boolean {
-    const writes = open.uncommitted.get(service)
-    if (writes === undefined) return true
-    return steps.every(({ table }) => table !== undefined) && !replaceTables(writes) && !this.unconvertible.has(open)
-  }
-
-  /** The new forms of these rows, and the locks on their new keys in indexes; `undefined` if the slice has ended first. */
-  private grantFor(writes: UncommittedWrites, { service, state, steps }: Beginning, isOver: IsOver): Grant | undefined {
-    const rows = rowsIn(writes, state, service).filter(({ place }) => countAt(place.name, steps) > 0)
-    for (const row of rows) {
-      if (this.converted.has(row.written)) continue
-      if (isOver()) return undefined
-      this.converted.set(row.written, renewed(row, state, countAt(row.place.name, steps)))
-    }
-    const [changed, lockSet] = [new UncommittedWrites(service.name), new LockSet()]
-    for (const { place, written, written: { key } } of rows) {
-      const row = this.converted.get(written) ?? violated("a row is not converted")
-      const indexed = indexedOf(place.definition, row, undefined)
-      changed.write(place.name, { key, row: row.value, json: place.row.encode(row.value), stored: row.stored })
-      lockSet.add({ _tag: "Write", service: service.name, table: place.name, key, indexed })
-    }
-    return { lockSet, uncommitted: [changed] }
+  private mayConvert({ uncommitted }: OpenTransaction, service: string, steps: Steps): boolean {
+    const writes = uncommitted.get(service)
+    return writes === undefined ||
+      (areOfRows(steps) && !replaceTables(writes) && this.conversions.get(writes) !== "failed")
   }
 }

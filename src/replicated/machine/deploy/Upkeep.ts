@@ -154,9 +154,12 @@ export const storedStateOf = ({ service, state }: ServiceInstance): StoredState 
   return violated(`service "${service.name}" has no stored state`)
 }
 
+/** How long a leader checks the rows of open transactions. It sends no heartbeats meanwhile, so it evicts those that remain. */
+const reviewMs = 150
+
 /** The migrations and backfills of one evaluator. */
 export class Upkeep {
-  readonly transactions: OpenTransactions
+  private readonly transactions: OpenTransactions
   private readonly backfills: Map<ServiceInstance, Backfill>
   /** The services that may need something. */
   private readonly open: Map<ServiceInstance, Backfill>
@@ -176,11 +179,12 @@ export class Upkeep {
     this.transactions = new OpenTransactions(transactions)
     this.become = become
     this.resources = resources
+    if (transactions.open.size > 0) this.review(this.backfills.keys())
   }
 
   /** Whether nothing is left, not even for later. */
   get isDone(): boolean {
-    return this.open.size === 0
+    return this.open.size === 0 && !this.transactions.hasNews
   }
 
   /** Goes on from the upkeep of an earlier evaluator, all of whose slices are installed. */
@@ -226,7 +230,7 @@ export class Upkeep {
         return { mayBeLong: false, run: () => this.advance(service, backfill) }
       }
     }
-    return undefined
+    return this.transactions.hasNews ? { mayBeLong: false, run: () => {} } : undefined
   }
 
   private named(name: string): readonly [ServiceInstance, Backfill] {
@@ -239,10 +243,18 @@ export class Upkeep {
     const before = storedStateOf(service)
     const state = this.migrated.get(before) ?? before.migrated(meter)
     this.migrated.set(before, state)
-    const beginning = { service: service.service, steps: before.pending, state }
-    if (state.obstacle !== undefined || this.transactions.convert(beginning, this.resources.beginSlice())) {
-      this.become(service, state)
-    }
+    if (state.obstacle !== undefined) return this.become(service, state)
+    const version = { service: service.service, state }
+    if (!this.transactions.convert(version, before.pending, this.resources.beginSlice())) return
+    this.become(service, state)
+    this.review([service])
+  }
+
+  private review(services: Iterable<ServiceInstance>): void {
+    // This loads their states, which must not count against the transactions.
+    const served = Array.from(services).filter(({ state }) => state.obstacle === undefined)
+    const isOver = this.resources.beginSlice(reviewMs)
+    for (const one of served) this.transactions.review({ service: one.service, state: storedStateOf(one) }, isOver)
   }
 
   private advance(service: ServiceInstance, backfill: Backfill): void {

@@ -100,6 +100,7 @@ export class Scheduler {
     this.transactions.followsOldRules = rules < ClusterVersion.withWriteSets
     this.late = []
     this.transactions.expire(this.runner.timestamp.nowMs)
+    this.transactions.carryOutEvictions()
   }
 
   /** Runs a call, within its transaction or by itself. Returns its exit, or an answer that must not be kept. */

@@ -44,6 +44,8 @@ export class Transactions extends TransactionRecords {
   followsOldRules = true
   /** Whether a claim has gone since the waiters were last looked at. */
   hasFreed = false
+  /** Those that the next batch aborts or wounds, because this version cannot go on with them. */
+  readonly toEvict: Set<OpenTransaction> = new Set()
   private writes: Array<TransactionWrite> = []
   private readonly effects: Effects
 
@@ -74,7 +76,7 @@ export class Transactions extends TransactionRecords {
   join(ticket: Ticket, session: string): OpenTransaction | string {
     const nowMs = this.effects.nowMs()
     const known = this.open.get(nameOf(ticket))
-    if (known?.isWounded === true) return "an older transaction needs its locks"
+    if (known?.isWounded === true) return "an older transaction needs its locks, or a deploy has ended it"
     if (ticket.home === null && this.decisions.fateOf(ticket, nowMs) !== "open") return causeOfAbort(ticket, nowMs)
     const owner = this.followsOldRules ? {} : { session }
     const owners = known?.owners ?? ownersOf(nameOf(ticket), owner.session)
@@ -105,13 +107,19 @@ export class Transactions extends TransactionRecords {
   /** Aborts the younger holders of these locks. One with another home keeps them until that has agreed. */
   wound(lockSet: LockSet, rank: Rank): void {
     for (const other of this.held.conflictsOf(lockSet, rank.name)) {
-      if (byAge(other.rank, rank) < 0) continue
-      if (other.isAtHome) this.abort(other.ticket, other.session)
-      else if (!other.isWounded) {
-        this.write({ _tag: "Wounded", name: other.name })
-        this.dismissCallsOf(other)
-      }
+      if (byAge(other.rank, rank) >= 0) this.abortOrWound(other)
     }
+  }
+
+  evict(open: OpenTransaction): void {
+    if (!open.isWounded) this.toEvict.add(open)
+  }
+
+  /** Call it at the start of a batch. */
+  carryOutEvictions(): void {
+    if (this.toEvict.size === 0) return
+    for (const open of this.toEvict) if (this.exists(open)) this.abortOrWound(open)
+    this.toEvict.clear()
   }
 
   mayWait(job: Job): boolean {
@@ -175,6 +183,14 @@ export class Transactions extends TransactionRecords {
     for (const { expiryMs, session, ticket } of this.open.values()) if (expiryMs <= nowMs) this.abort(ticket, session)
     for (const waiter of this.waiters.all) if (waiter.expiryMs <= nowMs) this.dismiss(waiter)
     this.write({ _tag: "Expired" })
+  }
+
+  private abortOrWound(open: OpenTransaction): void {
+    if (open.isAtHome) this.abort(open.ticket, open.session)
+    else if (!open.isWounded) {
+      this.write({ _tag: "Wounded", name: open.name })
+      this.dismissCallsOf(open)
+    }
   }
 
   private exists(claim: Claim | undefined): boolean {

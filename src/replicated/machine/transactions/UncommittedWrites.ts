@@ -66,8 +66,8 @@ export class UncommittedWrites {
   hasSeenIndex = false
   /** The length of the JSON of its rows and changes, roughly. */
   length = 0
-  /** Whether they come from the log or a snapshot. Another version may then have made them. */
-  isInherited = false
+  /** Whether this version's code has failed or overrun for one of its rows. A commit must not run that. */
+  isRefused = false
   readonly service: string
   /** By the names of their places. */
   private readonly tables = new Map<string, Map<string, Written>>()
@@ -93,7 +93,6 @@ export class UncommittedWrites {
     for (const encoded of changes) writes.publish({ encoded, changes: [] })
     writes.hasSeenIndex = hasSeenIndex
     writes.isDecoded = false
-    writes.isInherited = true
     return writes
   }
 

@@ -1,7 +1,6 @@
 /**
  * The leader's part in two-phase commit. It tells other clusters of commits, and asks the homes of open transactions to
- * abort those that are wounded, or what has become of those that linger. It also has those aborted that keep a
- * migration from beginning. Every order is safe to repeat, so a new leader
+ * abort those that are wounded, or what has become of those that linger. Every order is safe to repeat, so a new leader
  * just starts over.
  *
  * @module
@@ -43,8 +42,6 @@ interface Dependencies {
   readonly machine: Pick<StateMachine, "transactions">
   readonly clusters: Clusters
   readonly clock: Pick<ServiceClock, "nowMs">
-  /** Whether a migration or an index waits for the end of the transaction with this name. */
-  readonly isInTheWay: (name: string) => boolean
   readonly after: Timers["after"]
   readonly fork: (effect: Effect.Effect<void>) => void
 }
@@ -66,7 +63,6 @@ type Task = "tell" | "ask" | "forget"
 /** Works while its replica leads. */
 export class CommitCoordinator {
   private isLeading = false
-  private isAborting = false
   private cancelRound: (() => void) | undefined
   /** The transactions with another home that were open in the last round. */
   private seen: ReadonlySet<OpenTransaction> = new Set()
@@ -115,20 +111,8 @@ export class CommitCoordinator {
     const foreign = new Set(this.transactions.open.values().filter(({ isAtHome }) => !isAtHome))
     this.ask(foreign.values().filter((open) => open.isWounded || this.seen.has(open)))
     this.seen = foreign
-    this.abortOwn()
     for (const remote of this.remotes.values()) this.forget(remote)
     this.advanced()
-  }
-
-  /** Their clients try them again. */
-  private abortOwn(): void {
-    const { clusters, fork, isInTheWay } = this.with
-    const own = this.transactions.open.values().filter((open) => open.isAtHome && isInTheWay(open.name))
-    const attempts = Array.from(own.take(knobs.attemptsPerOrder), ({ ticket }) => ({ attempt: ticket, aborts: true }))
-    if (attempts.length === 0 || this.isAborting) return
-    this.isAborting = true
-    const order = Effect.ignore(clusters.send(null, { _tag: "Ask", attempts }), { log: "Debug" })
-    fork(Effect.map(order, () => void (this.isAborting = false)))
   }
 
   private tell(): void {
@@ -168,9 +152,9 @@ export class CommitCoordinator {
   private resolve(home: Cluster, asked: ReadonlyArray<OpenTransaction>): Effect.Effect<void, Unreachable> {
     const { send } = this.with.clusters
     const { nowMs } = this.with.clock
-    const attempts = asked.map((open) => ({
-      attempt: open.ticket,
-      aborts: open.isWounded || nowMs >= open.sinceMs + open.ticket.timeoutMs || this.with.isInTheWay(open.name),
+    const attempts = asked.map(({ isWounded, sinceMs, ticket }) => ({
+      attempt: ticket,
+      aborts: isWounded || nowMs >= sinceMs + ticket.timeoutMs,
     }))
     return Effect.flatMap(send(home, { _tag: "Ask", attempts }), ({ found, nowMs: homeMs }) => {
       const fates = found.map((fate, at) => fate === "open" && attempts[at]?.aborts === true ? "aborted" : fate)

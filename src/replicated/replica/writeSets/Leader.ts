@@ -109,9 +109,6 @@ export class Leader {
       this.working?.agendas.areBehind === true
   }
 
-  /** Whether its upkeep waits for the end of the transaction with this name. */
-  readonly isInTheWay = (name: string): boolean => this.evaluator?.upkeep.transactions.isInTheWay(name) === true
-
   /** Whether an entry must wait for the due rows of its service. */
   awaitsRows(entry: Entry): boolean {
     return this.working?.agendas.holdUp(entry) === true

@@ -1,0 +1,100 @@
+/**
+ * Runs this version's code on the rows of a transaction that another version may have begun. That happens outside any handler, so
+ * each row has the time limits of a stored one.
+ *
+ * @module
+ */
+import { Result } from "effect"
+import type { Key } from "../../../model/table/Key.ts"
+import { noKeys, Row } from "../../../model/table/Rows.ts"
+import type { IsOver } from "../../../model/table/tree.ts"
+import type { Compiled } from "../Procedure.ts"
+import type { Written } from "../State.ts"
+import type { StoredState } from "../StoredState.ts"
+import { type Place, tableAt } from "../transactions/Layout.ts"
+import { indexedOf, type WriteLock } from "../transactions/locks.ts"
+import type { UncommittedWrites } from "../transactions/UncommittedWrites.ts"
+
+/** A service as one version sees it. */
+export interface Version {
+  readonly service: Compiled
+  readonly state: StoredState
+}
+
+/** What a transaction has written to each table. Throws if this version lacks one. */
+export const tablesIn = (
+  writes: UncommittedWrites,
+  { service }: Version,
+): ReadonlyArray<readonly [Place, ReadonlyArray<Written>]> =>
+  Array.from(writes.places, (name) => {
+    const place = service.layout().places.find((one) => one.name === name)
+    if (place === undefined) throw new Error(`there is no table at ${name}`)
+    return [place, writes.rowsAt(name)]
+  })
+
+/** The rows that are set, as if they were stored and had yet to pass the latest so many migrations of their table. */
+const asStored = (place: Place, written: ReadonlyArray<Written>, { state }: Version, steps: number) => {
+  const version = tableAt(state.value, place).rows.header.migrations.length - steps
+  if (version < 0) throw new Error("its table is not stored yet")
+  return written.flatMap(({ json, key, stored = json }) =>
+    stored === undefined ? [] : [[key, new Row(stored, noKeys, 0, version)] as const]
+  )
+}
+
+/** Gives each row after its migrations, with its keys in indexes, or else its fault. */
+function* indexed(place: Place, rows: ReadonlyArray<readonly [Key, Row]>, { state }: Version) {
+  const [codec, { header }] = [state.codecAt(place), tableAt(state.value, place).rows]
+  if (codec === undefined) throw new Error("its table has no place of its own")
+  const index = (key: Key, row: Row) => codec.indexed(key, row, header, state.reader)
+  for (const [key, , result] of codec.limitsIn(state.reader).map(rows, index)) yield [key, result()] as const
+}
+
+/** Gives the rows that are set, after the latest so many migrations of their table. Throws at one that fails or overruns. */
+export function* converted(
+  place: Place,
+  written: ReadonlyArray<Written>,
+  version: Version,
+  steps: number,
+): Generator<Written> {
+  for (const [key, result] of indexed(place, asStored(place, written, version, steps), version)) {
+    const { stored, value } = Result.getOrThrow(result)
+    yield { key, row: value, json: place.row.encode(value), stored }
+  }
+}
+
+/** Whether this version's code has been tried on all their rows within a slice. Throws if it fails or overruns for one. */
+const areChecked = (writes: UncommittedWrites, version: Version, isOver: IsOver): boolean => {
+  for (const [place, written] of tablesIn(writes, version)) {
+    if (version.state.codecAt(place) === undefined) continue
+    for (const [, result] of indexed(place, asStored(place, written, version, 0), version)) {
+      Result.getOrThrow(result)
+      if (isOver()) return false
+    }
+  }
+  return true
+}
+
+/** Whether this version's code fails or overruns for one of their rows, or needs more than a slice for all. */
+export const verdictOn = (writes: UncommittedWrites, version: Version, isOver: IsOver): "sound" | "faulty" | "slow" =>
+  Result.match(Result.try(() => areChecked(writes, version, isOver)), {
+    onFailure: () => "faulty",
+    onSuccess: (areAll) => areAll ? "sound" : "slow",
+  })
+
+/** The locks on the keys that this version gives these rows in its indexes, before their change and after it. */
+export const locksOn = (place: Place, written: ReadonlyArray<Written>, version: Version): ReadonlyArray<WriteLock> => {
+  const { rows } = tableAt(version.state.value, place)
+  const before = written.flatMap(({ key }) => {
+    const row = rows.get(key)
+    return row === undefined ? [] : [[key, row] as const]
+  })
+  const all = indexed(place, [...before, ...asStored(place, written, version, 0)], version)
+  // No reader finds a refused row by an index.
+  return Array.from(all, ([key, result]) => ({
+    _tag: "Write",
+    service: version.service.name,
+    table: place.name,
+    key,
+    indexed: indexedOf(place.definition, Result.getOrUndefined(result), undefined),
+  }))
+}
