@@ -44,3 +44,21 @@ it("a failure shrinks to a small program, which fails for as long as the bug is 
   bug.mockRestore()
   expect(run).not.toThrow()
 })
+
+it("the twin agrees that a forgotten step may later move a table to a place that has only got an empty one", () => {
+  const field = { leaf: "int", wrappers: ["table"], presence: "required" } as const
+  const [from, to] = [["old", field], ["new", field]] as const
+  const step = { _tag: "Conversion", name: "move", of: "state", from, to, changes: "few", fault: "none" } as const
+  expect(() =>
+    replayDeploys({
+      place: ["box", "rows"],
+      key: "number",
+      isSlow: false,
+      edits: [{ _tag: "AddField", of: "state", name: "old", field }],
+      events: [
+        { _tag: "Deploy", edits: [{ ...step, isForgotten: true }] },
+        { _tag: "Deploy", edits: [{ _tag: "Correct" }] },
+      ],
+    })
+  ).not.toThrow()
+})

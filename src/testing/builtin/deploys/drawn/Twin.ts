@@ -181,7 +181,10 @@ export class Twin {
     const [{ decode }, { encode }] = [jsonCodecOf(from), jsonCodecOf(to)]
     return (json) => {
       const [others, result] = [Record.filter(json, (_, name) => name !== step.from[0]), encode(convert(decode(json)))]
-      const isOverwritten = (name: string) => name in others && textOf(others[name]) !== textOf(result[name])
+      // An empty table counts as missing.
+      const isEmptyTable = (name: string) => step.to[1].wrappers[0] === "table" && textOf(others[name]) === textOf([])
+      const isOverwritten = (name: string) =>
+        name in others && !isEmptyTable(name) && textOf(others[name]) !== textOf(result[name])
       if (Object.keys(result).some(isOverwritten)) throw new Error("a field would be overwritten")
       return { ...others, ...result }
     }
