@@ -140,6 +140,8 @@ export abstract class Evaluator extends MachineState {
       timestamp: this,
       instanceOf: (name) => this.services.get(name),
       commit: (writes, as) => this.commitWrites(writes, as),
+      mayGoOn: (writes) => this.mayGoOn(writes),
+      mayCommit: (writes) => this.mayCommit(writes),
       call: (call) => this.callOnce(call, this.seed),
       hasTime: () => this.pace?.resumes() !== false,
       runDue: (service) => this.runDue(service, this.seed),
@@ -238,6 +240,15 @@ export abstract class Evaluator extends MachineState {
 
   protected commitWrites(writes: UncommittedWrites, as: "asItIs" | "committed"): void {
     this.commit([writes[as](this.inner.named(writes.service))])
+  }
+
+  protected mayGoOn(writes: UncommittedWrites): boolean {
+    return writes.fits(this.services.get(writes.service)?.service)
+  }
+
+  /** An entry of a log of commands keeps its outcome. */
+  protected mayCommit(_: UncommittedWrites): boolean {
+    return true
   }
 
   protected override write(write: ClientWrite): void {

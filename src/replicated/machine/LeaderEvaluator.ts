@@ -12,6 +12,7 @@ import * as Partitions from "../wire/partitions.ts"
 import * as TransactionWire from "../wire/transactions.ts"
 import type { Answer, Batch, Call, Head, Restoration } from "./Batch.ts"
 import { movesBetween } from "./deploy/room.ts"
+import { isRefusedBy } from "./deploy/trial.ts"
 import { storedStateOf, Upkeep } from "./deploy/Upkeep.ts"
 import { type Due, nothingDue } from "./DueWork.ts"
 import { type Evaluation, Evaluator, type Run } from "./Evaluator.ts"
@@ -205,11 +206,21 @@ export class LeaderEvaluator extends Evaluator {
     }
   }
 
+  protected override mayGoOn(writes: UncommittedWrites): boolean {
+    const service = this.services.get(writes.service)
+    return service !== undefined && !isRefusedBy(service, writes)
+  }
+
+  protected override mayCommit(writes: UncommittedWrites): boolean {
+    const service = this.services.get(writes.service)
+    return service === undefined || !isRefusedBy(service, writes)
+  }
+
   /** A transaction has promised to commit. If this version cannot read its rows, they are stored as they are. */
   protected override commitWrites(writes: UncommittedWrites, as: "asItIs" | "committed"): void {
     const { service: name } = writes
     const service = this.services.get(name)
-    const result = service && !writes.isRefused
+    const result = service && service.state.obstacle === undefined && !isRefusedBy(service, writes)
       ? Result.getOrUndefined(Result.try(() => writes[as](service)))
       : undefined
     if (result !== undefined) return this.commit([result])

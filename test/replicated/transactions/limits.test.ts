@@ -14,9 +14,12 @@ const ticketOf = (id: string) => ({ id, number: 1, deadlineMs: 5000, beganMs: 0,
 
 /** The records of a new leader. */
 const recordsAfter = (installed = new TransactionRecords()) =>
-  Object.assign(new Transactions({ nowMs: () => 0, commit: () => {}, dismiss: () => {} }, installed), {
-    followsOldRules: false,
-  })
+  Object.assign(
+    new Transactions({ nowMs: () => 0, commit: () => {}, mayCommit: () => true, dismiss: () => {} }, installed),
+    {
+      followsOldRules: false,
+    },
+  )
 
 describe("one client leaves room for others", () => {
   it.each<readonly [string, (at: number) => Parameters<Transactions["join"]>]>([

@@ -20,9 +20,17 @@ const newTicket = (home: Ticket["home"] = null): Ticket => ({
 })
 
 const newRecords = () =>
-  Object.assign(new Transactions({ nowMs: () => 0, commit: () => {}, dismiss: () => {} }, new TransactionRecords()), {
-    followsOldRules: false,
-  })
+  Object.assign(
+    new Transactions({
+      nowMs: () => 0,
+      commit: () => {},
+      mayCommit: () => true,
+      dismiss: () => {},
+    }, new TransactionRecords()),
+    {
+      followsOldRules: false,
+    },
+  )
 
 world("open transactions count by connection and by address", (log) =>
   Effect.gen(function* () {

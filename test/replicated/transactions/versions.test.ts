@@ -213,6 +213,29 @@ it.each([["a range of an index that a step of rows changes", cents], ["anything 
   },
 )
 
+it("is aborted at its home by a version that cannot read what it has set outside tables", () => {
+  const counter = (calls: Schema.Codec<number>) =>
+    ReplicatedService.make("S", {
+      rpcs: RpcGroup.make(Rpc.make("Count", { success: Schema.Int })),
+      ...{ state: Schema.Struct({ calls }), initial: { calls: 0 } },
+      handlers: { Count: ({ calls }) => Effect.succeed([{ calls: calls + 1 }, calls + 1]) },
+    })
+  const bench = new TransactionBench(counter(Schema.Int))
+  bench.call(undefined, "S.Count")
+  const ticket = bench.begin()
+  for (let calls = 0; calls < 2; calls++) bench.call(ticket, "S.Count")
+  bench.restart([counter(Schema.Int.check(Schema.isLessThan(3)))])
+  expect([bench.commit(ticket), bench.call(undefined, "S.Count")]).toEqual([["aborted"], 2])
+})
+
+it("keeps writers from a table that it has read by an index which has changed since, if another cluster decides", () => {
+  const bench = new TransactionBench(People(Before!, [], "name"))
+  bench.call(undefined, "S.Set", { row: { id: 1, name: "ann" } })
+  bench.call(bench.begin(elsewhere), "S.Set", { row: { id: 2, name: "bob" } })
+  bench.restart([People(Before!)])
+  expect(bench.call(undefined, "S.Set", { row: { id: 3, name: "cat" } })).toBe("waits")
+})
+
 it("a call that has waited for it is refused by a leader that lacks the procedure", () => {
   const bench = new TransactionBench(New)
   const ticket = bench.begin()

@@ -19,10 +19,10 @@ import { digestOfRow } from "../stored/Stored.ts"
 const group = { rows: 256, length: 262_144, ms: 2, limitMs: 30 }
 
 /** A long row gets more time. */
-const bytesPerMs = 1000
+export const bytesPerMs = 1000
 
 /** The tries of a step, after so many overruns in its table. A single short try could fall into a garbage collection. */
-const triesAfter = (overruns: number): ReadonlyArray<number> =>
+export const triesAfter = (overruns: number): ReadonlyArray<number> =>
   overruns === 0 ? [1000] : overruns < 4 ? [250] : [10, 25]
 
 const fading = 0.99

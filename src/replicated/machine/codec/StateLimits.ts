@@ -7,7 +7,7 @@
 import { Option } from "effect"
 import { memoize } from "effect/Function"
 import type { Watchdog } from "../slice.ts"
-import { RowLimits, withinProcessorTime } from "./RowLimits.ts"
+import { bytesPerMs, RowLimits, triesAfter, withinProcessorTime } from "./RowLimits.ts"
 
 /** The first try of a load. Its samples of rows must not get the time of a whole state. */
 const firstTryMs = 500
@@ -27,6 +27,7 @@ interface Task<A> {
 export class StateLimits {
   private readonly tables = new Map<object, RowLimits>()
   private readonly overruns = new Map<string, Error>()
+  private overrunsOfWrites = 0
   private readonly watchdog: Watchdog
 
   constructor(watchdog: Watchdog) {
@@ -64,6 +65,16 @@ export class StateLimits {
     )
     this.overruns.set(code, error)
     throw error
+  }
+
+  /** Runs code on a transaction's writes of this length, with the limits of one row. Gives nothing if it overruns. */
+  runOnWrites<A>(length: number, run: () => A): Option.Option<A> {
+    for (const limitMs of triesAfter(this.overrunsOfWrites)) {
+      const result = withinProcessorTime(this.watchdog, limitMs + length / bytesPerMs, run)
+      if (Option.isSome(result)) return result
+    }
+    this.overrunsOfWrites++
+    return Option.none()
   }
 
   /** Whether a stop turns out to be the first overrun of some table. */

@@ -1,7 +1,7 @@
 /**
  * Deals with the transactions that are open while another version of a service takes over.
  *
- * One goes on only if this version can read its rows, and its locks keep their meaning. Any other is *evicted*, and its client
+ * One goes on only if its locks keep their meaning, and it passes `trial.ts`. Any other is *evicted*, and its client
  * tries it again. If another cluster is its home, it may have committed already, and that cluster may be down. A service must not
  * wait for that. So the leader also converts its rows, and locks their keys in this version's indexes.
  *
@@ -9,16 +9,15 @@
  */
 import { Equal, Result } from "effect"
 import { partAt } from "../../../model/storable/Storable.ts"
-import { Rows } from "../../../model/table/Rows.ts"
 import type { IsOver } from "../../../model/table/tree.ts"
 import type { Written } from "../State.ts"
 import { changesTables } from "../stored/Patch.ts"
-import { type Lock, LockSet } from "../transactions/locks.ts"
+import { type Lock, LockSet, type RangeLock } from "../transactions/locks.ts"
 import type { OpenTransaction } from "../transactions/OpenTransaction.ts"
 import type { Transactions } from "../transactions/Transactions.ts"
 import { UncommittedWrites } from "../transactions/UncommittedWrites.ts"
 import type { Migration } from "./Migration.ts"
-import { converted, locksOn, tablesIn, verdictOn, type Version } from "./uncommittedRows.ts"
+import { converted, locksOn, tablesIn, type Version } from "./uncommittedRows.ts"
 
 type Steps = ReadonlyArray<Migration>
 
@@ -32,8 +31,7 @@ const countAt = (place: string, steps: Steps): number => steps.filter(({ table }
 
 const areOfRows = (steps: Steps): boolean => steps.every(({ table }) => table !== undefined)
 
-const isOnIndex = (lock: Lock): lock is Extract<Lock, { readonly _tag: "Range" }> =>
-  lock._tag === "Range" && lock.range.index !== undefined
+const isOnIndex = (lock: Lock): lock is RangeLock => lock._tag === "Range" && lock.range.index !== undefined
 
 /** A step of rows keeps their keys, but not those in indexes. A step of the state may move anything. */
 const outlasts = (lock: Lock, steps: Steps): boolean =>
@@ -43,12 +41,25 @@ const outlasts = (lock: Lock, steps: Steps): boolean =>
 const replaceTables = ({ rest }: UncommittedWrites): boolean =>
   rest !== undefined && (rest.patch === undefined || changesTables(rest.patch))
 
-/** The tables that are stored with other indexes than this version has. */
+/** The tables that are stored with other indexes than this version has, or with other keys in them. */
 const reindexedIn = ({ state }: Version): ReadonlyArray<string> =>
-  state.tables.filter(({ codec, path }) => {
-    const stored = partAt(state.stored, path)
-    return stored instanceof Rows && !Equal.equals(stored.header.built, codec.definition.header.built)
-  }).map(({ codec }) => codec.name)
+  state.tables.filter(({ codec, path, rows }) =>
+    rows !== partAt(state.stored, path) || !Equal.equals(rows.header.built, codec.definition.header.built)
+  ).map(({ codec }) => codec.name)
+
+/** Nobody can tell which keys of the new index a range of the old one stands for. */
+const onWholeTable = (lock: RangeLock): RangeLock => ({ ...lock, range: {}, last: null })
+
+/** The locks that these writes need under this version. If finding them fails or takes too long, that is the whole service. */
+const renewedLocksOf = (writes: UncommittedWrites, version: Version, isOver: IsOver): ReadonlyArray<Lock> => {
+  const all = tablesIn(writes, version).values().flatMap(([place, rows]) => locksOn(place, rows, version))
+  const found: Array<Lock> = []
+  const isComplete = Result.try(() => !isOver() && all.every((lock) => found.push(lock) > 0 && !isOver()))
+  if (Result.getOrElse(isComplete, () => false)) return found
+  // Its commit would run the same code in one step.
+  writes.standing = "refused"
+  return [{ _tag: "Exclusive", service: writes.service }]
+}
 
 /** Gives the new forms of a transaction's rows, with the names of their places. */
 function* conversionOf(
@@ -90,15 +101,14 @@ export class OpenTransactions {
     const isVoid = (lock: Lock) =>
       lock.service === name && (lock._tag === "Write" || isOnIndex(lock)) && reindexed.includes(tableOf(lock.table))
     for (const open of users) {
-      const hasVoidLocks = reindexed.length > 0 && open.lockSet.locks.some(isVoid)
+      const voided = open.lockSet.locks.filter(isVoid)
+      if (voided.length === 0) continue
+      this.transactions.evict(open)
+      if (open.isAtHome || open.lockSet.marks.has(`Exclusive ${name}`)) continue
+      const ofReads = this.hasTimedOut(open) ? [] : voided.filter(isOnIndex).map(onWholeTable)
       const writes = open.uncommitted.get(name)
-      if (hasVoidLocks) this.transactions.evict(open)
-      if (writes === undefined || (hasVoidLocks && open.isAtHome)) continue
-      const verdict = verdictOn(writes, version, isOver)
-      // Its commit would run the same code in one step. Without new indexes, that is quicker than building the old ones again.
-      writes.isRefused = verdict === "faulty" || (verdict === "slow" && hasVoidLocks)
-      if (verdict !== "sound" || !writes.fits(version.service)) this.transactions.evict(open)
-      if (hasVoidLocks) this.lockAgain(open, writes, version)
+      const ofWrites = writes === undefined ? [] : renewedLocksOf(writes, version, isOver)
+      this.transactions.grant(open, { lockSet: new LockSet([...ofReads, ...ofWrites]), uncommitted: [] })
     }
   }
 
@@ -151,24 +161,20 @@ export class OpenTransactions {
     return undefined
   }
 
-  private lockAgain(open: OpenTransaction, writes: UncommittedWrites, version: Version): void {
-    const locks = Result.try(() => tablesIn(writes, version).flatMap(([place, rows]) => locksOn(place, rows, version)))
-    const lockSet = new LockSet(
-      Result.getOrElse(locks, () => [{ _tag: "Exclusive", service: writes.service } as const]),
-    )
-    this.transactions.grant(open, { lockSet, uncommitted: [] })
-  }
-
   private evictIf(isInTheWay: (open: OpenTransaction) => boolean): boolean {
     const found = this.transactions.open.values().filter(isInTheWay).toArray()
     for (const open of found) this.transactions.evict(open)
     return found.length > 0
   }
 
-  /** After its timeout, a transaction has committed already or never will. What it has read then needs no protection. */
-  private keepsLocks({ lockSet, sinceMs, ticket }: OpenTransaction, service: string, steps: Steps): boolean {
-    return this.transactions.nowMs >= sinceMs + drift * ticket.timeoutMs ||
-      lockSet.locks.every((lock) => lock.service !== service || outlasts(lock, steps))
+  /** Then it has committed already or never will. What it has read needs no more protection. */
+  private hasTimedOut({ sinceMs, ticket }: OpenTransaction): boolean {
+    return this.transactions.nowMs >= sinceMs + drift * ticket.timeoutMs
+  }
+
+  private keepsLocks(open: OpenTransaction, service: string, steps: Steps): boolean {
+    return this.hasTimedOut(open) ||
+      open.lockSet.locks.every((lock) => lock.service !== service || outlasts(lock, steps))
   }
 
   private mayConvert({ uncommitted }: OpenTransaction, service: string, steps: Steps): boolean {

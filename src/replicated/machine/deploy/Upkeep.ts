@@ -154,7 +154,7 @@ export const storedStateOf = ({ service, state }: ServiceInstance): StoredState 
   return violated(`service "${service.name}" has no stored state`)
 }
 
-/** How long a leader checks the rows of open transactions. It sends no heartbeats meanwhile, so it evicts those that remain. */
+/** How long a leader may take to renew the locks of open transactions. It sends no heartbeats meanwhile. */
 const reviewMs = 150
 
 /** The migrations and backfills of one evaluator. */
@@ -204,6 +204,7 @@ export class Upkeep {
     const [service, backfill] = this.named(name)
     this.become(service, backfill.invalidateIndexes(storedStateOf(service), table, indexes))
     this.open.set(service, backfill)
+    this.review([service])
   }
 
   /** How many rows of a table it has visited. */

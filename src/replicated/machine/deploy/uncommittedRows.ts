@@ -7,7 +7,6 @@
 import { Result } from "effect"
 import type { Key } from "../../../model/table/Key.ts"
 import { noKeys, Row } from "../../../model/table/Rows.ts"
-import type { IsOver } from "../../../model/table/tree.ts"
 import type { Compiled } from "../Procedure.ts"
 import type { Written } from "../State.ts"
 import type { StoredState } from "../StoredState.ts"
@@ -21,16 +20,16 @@ export interface Version {
   readonly state: StoredState
 }
 
-/** What a transaction has written to each table. Throws if this version lacks one. */
+/** What a transaction has written to each table that this version has. */
 export const tablesIn = (
   writes: UncommittedWrites,
   { service }: Version,
-): ReadonlyArray<readonly [Place, ReadonlyArray<Written>]> =>
-  Array.from(writes.places, (name) => {
-    const place = service.layout().places.find((one) => one.name === name)
-    if (place === undefined) throw new Error(`there is no table at ${name}`)
-    return [place, writes.rowsAt(name)]
-  })
+): ReadonlyArray<readonly [Place, ReadonlyArray<Written>]> => {
+  const names = new Set(writes.places)
+  return service.layout().places.filter(({ name }) => names.has(name)).map((
+    place,
+  ) => [place, writes.rowsAt(place.name)])
+}
 
 /** The rows that are set, as if they were stored and had yet to pass the latest so many migrations of their table. */
 const asStored = (place: Place, written: ReadonlyArray<Written>, { state }: Version, steps: number) => {
@@ -62,39 +61,16 @@ export function* converted(
   }
 }
 
-/** Whether this version's code has been tried on all their rows within a slice. Throws if it fails or overruns for one. */
-const areChecked = (writes: UncommittedWrites, version: Version, isOver: IsOver): boolean => {
-  for (const [place, written] of tablesIn(writes, version)) {
-    if (version.state.codecAt(place) === undefined) continue
-    for (const [, result] of indexed(place, asStored(place, written, version, 0), version)) {
-      Result.getOrThrow(result)
-      if (isOver()) return false
-    }
-  }
-  return true
-}
-
-/** Whether this version's code fails or overruns for one of their rows, or needs more than a slice for all. */
-export const verdictOn = (writes: UncommittedWrites, version: Version, isOver: IsOver): "sound" | "faulty" | "slow" =>
-  Result.match(Result.try(() => areChecked(writes, version, isOver)), {
-    onFailure: () => "faulty",
-    onSuccess: (areAll) => areAll ? "sound" : "slow",
-  })
-
-/** The locks on the keys that this version gives these rows in its indexes, before their change and after it. */
-export const locksOn = (place: Place, written: ReadonlyArray<Written>, version: Version): ReadonlyArray<WriteLock> => {
+/** Gives the locks on the keys that this version gives these rows in its indexes, before their change and after it. */
+export function* locksOn(place: Place, written: ReadonlyArray<Written>, version: Version): Generator<WriteLock> {
   const { rows } = tableAt(version.state.value, place)
   const before = written.flatMap(({ key }) => {
     const row = rows.get(key)
     return row === undefined ? [] : [[key, row] as const]
   })
-  const all = indexed(place, [...before, ...asStored(place, written, version, 0)], version)
-  // No reader finds a refused row by an index.
-  return Array.from(all, ([key, result]) => ({
-    _tag: "Write",
-    service: version.service.name,
-    table: place.name,
-    key,
-    indexed: indexedOf(place.definition, Result.getOrUndefined(result), undefined),
-  }))
+  for (const [key, result] of indexed(place, [...before, ...asStored(place, written, version, 0)], version)) {
+    // No reader finds a refused row by an index.
+    const keys = indexedOf(place.definition, Result.getOrUndefined(result), undefined)
+    yield { _tag: "Write", service: version.service.name, table: place.name, key, indexed: keys }
+  }
 }

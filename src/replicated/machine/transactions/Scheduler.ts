@@ -28,6 +28,9 @@ export interface Runner {
   readonly instanceOf: (service: string) => ServiceInstance | undefined
   /** Lets the changes of a single call take effect, or those of a transaction. */
   readonly commit: (writes: UncommittedWrites, as: "asItIs" | "committed") => void
+  /** Whether a transaction that has made these changes may make further calls, and whether its home may commit it. */
+  readonly mayGoOn: (writes: UncommittedWrites) => boolean
+  readonly mayCommit: (writes: UncommittedWrites) => boolean
   /** Applies a call again, within its session. */
   readonly call: (call: Call) => Answer
   /** Whether the batch has time for that. */
@@ -87,6 +90,7 @@ export class Scheduler {
     const effects: Effects = {
       nowMs: () => runner.timestamp.nowMs,
       commit: (uncommitted) => Iterator.from(uncommitted).forEach((writes) => runner.commit(writes, "committed")),
+      mayCommit: ({ uncommitted }) => uncommitted.values().every(runner.mayCommit),
       dismiss: ({ job, name }) => {
         const isOfTransaction = job._tag === "Call" && job.transaction !== undefined
         this.late.push([name, isOfTransaction ? aborted(abortedInQueue) : waiting])
@@ -193,7 +197,7 @@ export class Scheduler {
     const open = transactions.join(ticket, call.session)
     if (typeof open === "string") return aborted(open)
     for (const [name, writes] of open.uncommitted) {
-      if (!writes.fits(this.runner.instanceOf(name)?.service)) {
+      if (!this.runner.mayGoOn(writes)) {
         return aborted(`it began under another version of "${name}"`)
       }
     }

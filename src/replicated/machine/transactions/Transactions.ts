@@ -28,6 +28,8 @@ import { type Job, ownersOfJob, Waiter } from "./Waiters.ts"
 export interface Effects {
   readonly nowMs: () => number
   readonly commit: (uncommitted: Iterable<UncommittedWrites>) => void
+  /** Whether this version can take what a transaction has changed. Otherwise its home aborts it. */
+  readonly mayCommit: (open: OpenTransaction) => boolean
   /** A waiter has left the queue without its turn: its transaction has ended, or its time is over. */
   readonly dismiss: (waiter: Waiter) => void
 }
@@ -155,6 +157,8 @@ export class Transactions extends TransactionRecords {
     const nowMs = this.effects.nowMs()
     switch (order._tag) {
       case "Commit": {
+        const open = this.open.get(nameOf(order.attempt))
+        if (open?.isAtHome === true && !this.effects.mayCommit(open)) this.abort(open.ticket, open.session)
         const found = this.decisions.fateOf(order.attempt, nowMs)
         if (found === "open" && order.others.length > 0) {
           this.write({ _tag: "Committed", attempt: order.attempt, others: order.others })

@@ -66,8 +66,8 @@ export class UncommittedWrites {
   hasSeenIndex = false
   /** The length of the JSON of its rows and changes, roughly. */
   length = 0
-  /** Whether this version's code has failed or overrun for one of its rows. A commit must not run that. */
-  isRefused = false
+  /** Those from the log or a snapshot are untried, since another version may have made them. A refused one commits without any code. */
+  standing: "sound" | "untried" | "refused" = "sound"
   readonly service: string
   /** By the names of their places. */
   private readonly tables = new Map<string, Map<string, Written>>()
@@ -93,6 +93,7 @@ export class UncommittedWrites {
     for (const encoded of changes) writes.publish({ encoded, changes: [] })
     writes.hasSeenIndex = hasSeenIndex
     writes.isDecoded = false
+    writes.standing = "untried"
     return writes
   }
 
