@@ -54,22 +54,31 @@ const onWholeTable = (lock: RangeLock): RangeLock => ({ ...lock, range: {}, last
 const renewedLocksOf = (writes: UncommittedWrites, version: Version, isOver: IsOver): ReadonlyArray<Lock> => {
   const all = tablesIn(writes, version).values().flatMap(([place, rows]) => locksOn(place, rows, version))
   const found: Array<Lock> = []
-  const isComplete = Result.try(() => !isOver() && all.every((lock) => found.push(lock) > 0 && !isOver()))
-  if (Result.getOrElse(isComplete, () => false)) return found
+  const collect = (): boolean => {
+    for (const lock of all) {
+      if (isOver()) return false
+      found.push(lock)
+    }
+    return true
+  }
+  if (!isOver() && Result.getOrElse(Result.try(collect), () => false)) return found
   // Its commit would run the same code in one step.
   writes.standing = "refused"
   return [{ _tag: "Exclusive", service: writes.service }]
 }
 
-/** Gives the new forms of a transaction's rows, with the names of their places. */
+/** Gives the new forms of a transaction's rows, with the names of their places. Throws if it cannot. */
 function* conversionOf(
   writes: UncommittedWrites,
   version: Version,
   steps: Steps,
 ): Generator<readonly [string, Written]> {
-  for (const [place, written] of tablesIn(writes, version)) {
-    const count = countAt(place.name, steps)
-    if (count > 0) { for (const row of converted(place, written, version, count)) yield [place.name, row] }
+  for (const name of writes.places) {
+    const count = countAt(name, steps)
+    if (count === 0) continue
+    const place = version.service.layout().places.find((one) => one.name === name)
+    if (place === undefined) throw new Error(`the table at ${name} has become optional`)
+    for (const row of converted(place, writes.rowsAt(name), version, count)) yield [name, row]
   }
 }
 
