@@ -25,10 +25,10 @@ export const refusalFor = ({ isLasting, ...rest }: Obstacle, isDeploying: () => 
 })
 
 /**
- * The refusal of a node that no other would better. If its client moved on, all its other requests would pause too. So this one
- * waits by itself, unless it `mustNotWait`.
+ * Keeps the client at this node, for when no other node could serve the request either. Moving on would pause all its other
+ * requests too. So this one waits by itself, or fails if it `mustNotWait`.
  */
-export const inPlace = <Refusal extends Omit<Unavailable, "id">>(refusal: Refusal, mustNotWait = false): Refusal => {
+export const inPlace = <Refusal extends Omit<Unavailable, "id">>(refusal: Refusal, mustNotWait: boolean): Refusal => {
   if (refusal.isFinal === true || refusal.isPause === true || refusal.moved !== undefined) return refusal
   return mustNotWait ? { ...refusal, isFinal: true } : { ...refusal, isPause: true }
 }

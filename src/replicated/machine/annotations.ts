@@ -81,8 +81,8 @@ export const OwnerOf: Context.Reference<OwnerOf | undefined> = Context.Reference
 )
 
 /**
- * For callers that serve several services at once, and try again by themselves. If no member can serve this service for now,
- * their request is refused, and does not wait for that to end.
+ * Marks a procedure whose requests fail at once while no member can serve its service. Others wait. It is for callers that work
+ * for several services, and try again by themselves.
  */
 export const FailsFast: Context.Reference<boolean> = Context.Reference("@synod/synod/replicated/FailsFast", {
   defaultValue: () => false,

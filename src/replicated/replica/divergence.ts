@@ -165,7 +165,7 @@ export class Checkpoints {
   private taken: ReadonlyArray<Checkpoint> = []
   private from = 0
   private second = 0
-  /** It stays true if a slot cannot be applied. The machine then holds half of that, which no peer would agree with. */
+  /** It stays true if a slot cannot be applied. The machine then holds half a slot, and would differ from every peer. */
   private isWithinSlot = false
   private readonly machine: StateMachine
 

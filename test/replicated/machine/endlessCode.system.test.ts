@@ -88,7 +88,7 @@ const shop = ([state, migrations]: typeof versions[string]) =>
   })
 
 it.each(Object.keys(versions))(
-  "an open transaction's row that loops in %s is committed, and costs a limit there and where it is stored at most",
+  "an open transaction's row that loops in %s is committed, and costs at most two limits",
   (code) => {
     const bench = new TransactionBench(shop([Items, []]))
     bench.call(undefined, "S.Set", { id: 1, n: 1 })
@@ -99,7 +99,9 @@ it.each(Object.keys(versions))(
     bench.pass(1)
     bench.commit(ticket)
     for (let slices = 0; slices < 5; slices++) bench.pass(1)
-    expect([bench.peek("S.Size"), stops]).toEqual([2, expect.toBeOneOf([[1], [1, 1]])])
+    // The other three loop once in the commit, and once more when the stored row is read.
+    const isStoppedOnce = code === "its key" || code.includes("migration")
+    expect([bench.peek("S.Size"), stops]).toEqual([2, isStoppedOnce ? [1] : [1, 1]])
   },
 )
 

@@ -236,6 +236,26 @@ it("keeps writers from a table that it has read by an index which has changed si
   expect(bench.call(undefined, "S.Set", { row: { id: 3, name: "cat" } })).toBe("waits")
 })
 
+it("holds up a migration of a table that has become optional, since its rows there cannot be converted", () => {
+  const Rows = Table.schema(Old, { key: ({ id }) => id })
+  const next = ReplicatedService.make("S", {
+    rpcs: RpcGroup.make(Rpc.make("Ping")),
+    state: Schema.Struct({ rows: Schema.optionalKey(Rows), calls: Schema.Int }),
+    initial: { calls: 0 },
+    migrations: [cents],
+    handlers: { Ping: (state) => Effect.succeed([state, undefined]) },
+  })
+  const bench = new TransactionBench(version(Old))
+  bench.call(undefined, "S.Set", { row: { id: 1, n: 5 } })
+  const ticket = bench.begin(elsewhere)
+  bench.call(ticket, "S.Set", { row: { id: 2, n: 6 } })
+  bench.restart([next])
+  const begun = () => (bench.pass(1), bench.pass(1), bench.bench.machine.recordOf("S").data.migrations)
+  expect(begun()).toEqual([])
+  bench.commit(ticket)
+  expect(begun()).toEqual(["cents"])
+})
+
 it("a call that has waited for it is refused by a leader that lacks the procedure", () => {
   const bench = new TransactionBench(New)
   const ticket = bench.begin()

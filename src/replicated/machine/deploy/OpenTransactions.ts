@@ -2,7 +2,7 @@
  * Deals with the transactions that are open while another version of a service takes over.
  *
  * One goes on only if its locks keep their meaning, and it passes `trial.ts`. Any other is *evicted*, and its client
- * tries it again. If another cluster is its home, it may have committed already, and that cluster may be down. A service must not
+ * tries it again. If another cluster is its home, it may have committed already, and that cluster may be down. A service should not
  * wait for that. So the leader also converts its rows, and locks their keys in this version's indexes.
  *
  * @module
@@ -96,8 +96,8 @@ export class OpenTransactions {
     this.transactions = transactions
   }
 
-  /** Whether a batch is needed to evict some. */
-  get hasNews(): boolean {
+  /** Whether some are waiting for a batch to evict them. */
+  get hasEvictions(): boolean {
     return this.transactions.toEvict.size > 0
   }
 
@@ -176,7 +176,7 @@ export class OpenTransactions {
     return found.length > 0
   }
 
-  /** Then it has committed already or never will. What it has read needs no more protection. */
+  /** After its timeout, it has committed already or never will. What it has read needs no more protection. */
   private hasTimedOut({ sinceMs, ticket }: OpenTransaction): boolean {
     return this.transactions.nowMs >= sinceMs + drift * ticket.timeoutMs
   }

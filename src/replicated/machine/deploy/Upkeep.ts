@@ -184,7 +184,7 @@ export class Upkeep {
 
   /** Whether nothing is left, not even for later. */
   get isDone(): boolean {
-    return this.open.size === 0 && !this.transactions.hasNews
+    return this.open.size === 0 && !this.transactions.hasEvictions
   }
 
   /** Goes on from the upkeep of an earlier evaluator, all of whose slices are installed. */
@@ -231,7 +231,8 @@ export class Upkeep {
         return { mayBeLong: false, run: () => this.advance(service, backfill) }
       }
     }
-    return this.transactions.hasNews ? { mayBeLong: false, run: () => {} } : undefined
+    // Any task is followed by a batch, and that carries out the evictions.
+    return this.transactions.hasEvictions ? { mayBeLong: false, run: () => {} } : undefined
   }
 
   private named(name: string): readonly [ServiceInstance, Backfill] {
@@ -252,7 +253,7 @@ export class Upkeep {
   }
 
   private review(services: Iterable<ServiceInstance>): void {
-    // This loads their states, which must not count against the transactions.
+    // This loads their states, so the clock starts only afterwards.
     const served = Array.from(services).filter(({ state }) => state.obstacle === undefined)
     const isOver = this.resources.beginSlice(reviewMs)
     for (const one of served) this.transactions.review({ service: one.service, state: storedStateOf(one) }, isOver)

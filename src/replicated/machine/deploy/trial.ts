@@ -19,7 +19,7 @@ const passes = (service: ServiceInstance, writes: UncommittedWrites): boolean =>
   return hasPassed
 }
 
-/** Whether that code fails or overruns. While a service cannot be served, none of it runs. */
+/** Whether this version's code fails or overruns on these changes. While a service cannot be served, none of it runs. */
 export const isRefusedBy = (service: ServiceInstance, writes: UncommittedWrites): boolean => {
   if (writes.standing === "untried" && service.state.obstacle === undefined) {
     writes.standing = passes(service, writes) ? "sound" : "refused"

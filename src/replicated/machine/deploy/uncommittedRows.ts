@@ -26,12 +26,11 @@ export const tablesIn = (
   { service }: Version,
 ): ReadonlyArray<readonly [Place, ReadonlyArray<Written>]> => {
   const names = new Set(writes.places)
-  return service.layout().places.filter(({ name }) => names.has(name)).map((
-    place,
-  ) => [place, writes.rowsAt(place.name)])
+  const places = service.layout().places.filter(({ name }) => names.has(name))
+  return places.map((place) => [place, writes.rowsAt(place.name)])
 }
 
-/** The rows that are set, as if they were stored and had yet to pass the latest so many migrations of their table. */
+/** The rows that are set, in the form of stored ones that have yet to pass the last `steps` migrations of their table. */
 const asStored = (place: Place, written: ReadonlyArray<Written>, { state }: Version, steps: number) => {
   const version = tableAt(state.value, place).rows.header.migrations.length - steps
   if (version < 0) throw new Error("its table is not stored yet")
@@ -48,7 +47,7 @@ function* indexed(place: Place, rows: ReadonlyArray<readonly [Key, Row]>, { stat
   for (const [key, , result] of codec.limitsIn(state.reader).map(rows, index)) yield [key, result()] as const
 }
 
-/** Gives the rows that are set, after the latest so many migrations of their table. Throws at one that fails or overruns. */
+/** Gives the rows that are set, after the last `steps` migrations of their table. Throws at one that fails or overruns. */
 export function* converted(
   place: Place,
   written: ReadonlyArray<Written>,
@@ -61,7 +60,7 @@ export function* converted(
   }
 }
 
-/** Gives the locks on the keys that this version gives these rows in its indexes, before their change and after it. */
+/** Gives a lock for the old and the new form of each row, with its keys in this version's indexes. */
 export function* locksOn(place: Place, written: ReadonlyArray<Written>, version: Version): Generator<WriteLock> {
   const { rows } = tableAt(version.state.value, place)
   const before = written.flatMap(({ key }) => {

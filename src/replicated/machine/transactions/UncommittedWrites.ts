@@ -66,7 +66,10 @@ export class UncommittedWrites {
   hasSeenIndex = false
   /** The length of the JSON of its rows and changes, roughly. */
   length = 0
-  /** Those from the log or a snapshot are untried, since another version may have made them. A refused one commits without any code. */
+  /**
+   * Whether this version's code can handle them. Writes from the log or a snapshot begin as untried, since another version may
+   * have made them. If refused ones must commit, they are stored as they are.
+   */
   standing: "sound" | "untried" | "refused" = "sound"
   readonly service: string
   /** By the names of their places. */
