@@ -3,6 +3,11 @@ import { expect, it } from "@effect/vitest"
 import { Effect, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { Migration, ReadOnly, ReplicatedService, Table } from "@synod/synod"
+import { preflight } from "../../../src/replicated/machine/deploy/preflight.ts"
+import { compile } from "../../../src/replicated/machine/Procedure.ts"
+import { finish } from "../../../src/replicated/machine/snapshot/Work.ts"
+import { MemoryEngine } from "../../../src/storage/rows/Engine.ts"
+import { Stores } from "../../../src/storage/rows/Store.ts"
 import { elsewhere, TransactionBench } from "./TransactionBench.ts"
 
 const Old = Schema.Struct({ id: Schema.Int, n: Schema.Int })
@@ -234,6 +239,21 @@ it("keeps writers from a table that it has read by an index which has changed si
   bench.call(bench.begin(elsewhere), "S.Set", { row: { id: 2, name: "bob" } })
   bench.restart([People(Before!)])
   expect(bench.call(undefined, "S.Set", { row: { id: 3, name: "cat" } })).toBe("waits")
+})
+
+it("fails preflight once its home is overdue, if the deploy would migrate or index a service that it has used", () => {
+  const bench = new TransactionBench(People(Before!))
+  bench.call(undefined, "S.Set", { row: { id: 1, name: "ann" } })
+  bench.call(bench.begin(elsewhere), "S.Set", { row: { id: 2, name: "bob" } })
+  const failures = () =>
+    [migrated, People(Before!, [], "name"), People(Before!)].map((next) => {
+      const source = { parts: bench.bench.image, stores: new Stores(new MemoryEngine(Effect.void)) }
+      return finish(preflight([compile(next)], source, [])).findings.flatMap(({ fails, text }) => fails ? [text] : [])
+    })
+  expect(failures()).toEqual([[], [], []])
+  bench.pass(7000)
+  const refusal = expect.stringMatching(/t1\.1 .* its home "elsewhere".* synod transactions end/)
+  expect(failures()).toEqual([[refusal], [refusal], []])
 })
 
 it("holds up a migration of a table that has become optional, since its rows there cannot be converted", () => {

@@ -21,9 +21,6 @@ import { converted, locksOn, tablesIn, type Version } from "./uncommittedRows.ts
 
 type Steps = ReadonlyArray<Migration>
 
-/** The service's time may run faster than a client's clock, by less than this factor. */
-const drift = 1.25
-
 /** The name that migrations and codecs have for the table at the place with this name. */
 const tableOf = (place: string): string => ["state", ...JSON.parse(place)].join(".")
 
@@ -104,7 +101,7 @@ export class OpenTransactions {
   /** Looks at those that have used a service, before this version serves it. Call it outside any time limit. */
   review(version: Version, isOver: IsOver): void {
     const { name } = version.service
-    const users = this.transactions.open.values().filter(({ lockSet }) => lockSet.marks.has(`Shared ${name}`)).toArray()
+    const users = this.transactions.open.values().filter((open) => open.hasUsed(name)).toArray()
     if (users.length === 0) return
     const reindexed = reindexedIn(version)
     const isVoid = (lock: Lock) =>
@@ -177,8 +174,8 @@ export class OpenTransactions {
   }
 
   /** After its timeout, it has committed already or never will. What it has read needs no more protection. */
-  private hasTimedOut({ sinceMs, ticket }: OpenTransaction): boolean {
-    return this.transactions.nowMs >= sinceMs + drift * ticket.timeoutMs
+  private hasTimedOut(open: OpenTransaction): boolean {
+    return open.hasTimedOutAt(this.transactions.nowMs)
   }
 
   private keepsLocks(open: OpenTransaction, service: string, steps: Steps): boolean {

@@ -172,6 +172,18 @@ const ofService = (instance: ServiceInstance): ReadonlyArray<OfService> => {
     .map((text) => ({ kind: "refused", fails: !note.test(text), text: text.replace(note, "") }))
 }
 
+/** A migration or a new index may have to wait for a transaction, and only its home can end that. */
+const ofTransactions = ({ nowMs, transactions }: StateMachine, service: string): ReadonlyArray<OfService> =>
+  Array.from(transactions.open.values()).flatMap((open) => {
+    const { home } = open.ticket
+    if (home === null || !open.hasUsed(service) || !open.hasTimedOutAt(nowMs)) return []
+    const text = `the transaction ${open.name} is past its timeout, and has no answer from its home "${home.name}". ` +
+      "After this deploy, the whole service might wait for it. Bring that cluster back first, or use synod transactions end"
+    return [{ kind: "unserved", fails: true, text }]
+  })
+
+const changesData = ({ kind }: OfService): boolean => kind === "migration" || kind === "index"
+
 /** Whether this version would look for any row of a service in another partition. A node compares only fingerprints and samples. */
 function* ofPlacement({ ownership, records }: StateMachine, service: Compiled): Work<ReadonlyArray<Finding>> {
   const [own, { name, placement }] = [ownership?.own, service]
@@ -235,7 +247,9 @@ export function* preflight(
     }
     services.push({ name: service, rows: report.tables.reduce((sum, { rows }) => sum + rows, 0) })
     const own = report.obstacle === undefined ? ofService(instance) : []
-    findings.push(...[...ofReport(report), ...own, ...ofMemory(needs)].map((finding) => ({ service, ...finding })))
+    const found = ofReport(report)
+    const waits = found.some(changesData) ? ofTransactions(machine, service) : []
+    findings.push(...[...found, ...waits, ...own, ...ofMemory(needs)].map((finding) => ({ service, ...finding })))
   }
   for (const { service } of machine.services.values()) findings.push(...yield* ofPlacement(machine, service))
   findings.push(...ofDisk(grown, rewritten, resources.allowance.room.diskBytes))

@@ -48,6 +48,9 @@ const lengthOf = (lockSet: LockSet, uncommitted: Iterable<UncommittedWrites>): n
   return sum
 }
 
+/** The service's time may run faster than a client's clock, by less than this factor. */
+const drift = 1.25
+
 /** An attempt that has called this cluster. It is prepared at all times: whatever it has been answered, it can commit. */
 export class OpenTransaction implements Claim {
   readonly ticket: Ticket
@@ -100,6 +103,15 @@ export class OpenTransaction implements Claim {
 
   get length(): number {
     return lengthOf(this.lockSet, this.uncommitted.values())
+  }
+
+  /** Whether its timeout is over by any clock. */
+  hasTimedOutAt(nowMs: number): boolean {
+    return nowMs >= this.sinceMs + drift * this.ticket.timeoutMs
+  }
+
+  hasUsed(service: string): boolean {
+    return this.lockSet.marks.has(`Shared ${service}`)
   }
 
   /** The limit that one more call with this result would break, if all its locks and rows are new. */
