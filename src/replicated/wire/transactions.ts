@@ -41,7 +41,7 @@ export const nameOf = ({ id, number }: Attempt): string => `${id}.${number}`
 export const causeOfAbort = ({ deadlineMs }: Attempt, nowMs: number): string =>
   nowMs >= deadlineMs
     ? `its time was over; do less in it, or raise the option "timeout"`
-    : "it was aborted for an older transaction that needed its locks, or by an operator"
+    : "it was aborted for an older transaction that needed its locks, by a deploy, or by an operator"
 
 /** Goes with each call of an attempt. */
 export const Ticket = Schema.Struct({
