@@ -8,11 +8,11 @@ import { Inbox, inbox, Refused, room, run, script } from "./fixture.ts"
 const services = [room(), inbox(() => new Refused())]
 
 /** The warnings of the nodes during a call, and for three seconds after it. */
-const warningsOf = Effect.fnUntraced(function* (call: ReturnType<typeof run>) {
+const warningsOf = Effect.fnUntraced(function* (call: ReturnType<typeof run>, level = "Warn") {
   const lines: Array<string> = []
   const cluster = TestCluster.layer({ services, timeLimits: true })
   yield* loggedTo(lines, Effect.provide(Effect.andThen(call, Effect.sleep("3 seconds")), cluster))
-  return lines.filter((line) => line.startsWith("Warn"))
+  return lines.filter((line) => line.startsWith(level))
 })
 
 it.effect("many failed messages are logged up to a budget, and the rest are counted", () =>
@@ -33,6 +33,12 @@ it.effect("a fast timer that keeps failing is logged once per second, and hides 
     }))
     expect(lines.filter((line) => line.includes("the timer Room.Run"))).toHaveLength(3)
     expect(lines.filter((line) => line.includes("the message Inbox.Put"))).toHaveLength(1)
+  }))
+
+it.effect("the log names the cure for a handler that uses a client", () =>
+  Effect.gen(function* () {
+    const lines = yield* warningsOf(Effect.ignoreCause(run(() => Inbox.client as never)), "Error")
+    expect(lines).toEqual([expect.stringMatching(/a defect in Room.Run.* reach an actor with send or local/)])
   }))
 
 it.effect.each([[400, 0], [3000, 1]] as const)(

@@ -5,6 +5,7 @@
  */
 import { Cause, Exit, Option } from "effect"
 import { once } from "../../internal/memoize.ts"
+import { textOfDefect } from "../../internal/messageOf.ts"
 import type { Key } from "../../model/table/Key.ts"
 import type * as messages from "../wire/messages.ts"
 import { type Changes, makeTopicFinder, type TopicFinder } from "./Changes.ts"
@@ -168,12 +169,11 @@ export class ServiceInstance {
       return sealed
     } catch (thrown) {
       const defect = frame.context.isReplayed ? thrown : shortenDefect(thrown)
-      this.onDefect(fullName, defect)
+      const withCure = describeDefect(defect, this.service.provided.schemas)
+      this.onDefect(fullName, withCure === textOfDefect(defect) ? defect : new Error(withCure, { cause: defect }))
       return seal({
         _tag: "Died",
-        defect: frame.context.isReplayed
-          ? describeDefect(defect)
-          : escapeDefect(describeDefect(defect, this.service.provided.schemas)),
+        defect: frame.context.isReplayed ? describeDefect(defect) : escapeDefect(withCure),
         ...procedure.defect(defect),
       })
     }
