@@ -65,6 +65,10 @@ export const fieldsOf = (fields: { readonly [name: string]: string | null }): st
     .join("\n")
 }
 
+/** The type of an actor, and its key unless it is a singleton. */
+export const nameOfActor = (actor: { readonly type: string; readonly key: unknown } | null): string | null =>
+  actor === null ? null : actor.key === null ? actor.type : `${actor.type} ${JSON.stringify(actor.key)}`
+
 /** An age in its two largest units, as in "3h 5m". A negative one is a time still to wait. */
 export const ageOf = (ageMs: number | null): string => {
   if (ageMs === null) return "unknown"

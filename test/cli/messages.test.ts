@@ -1,7 +1,7 @@
 /** `synod messages`. */
 import * as NodeFileSystem from "@effect/platform-node-shared/NodeFileSystem"
 import { expect, it } from "@effect/vitest"
-import { Effect, FileSystem, Layer, References, Schema, Stdio } from "effect"
+import { Context, Effect, FileSystem, Layer, References, Schema, Stdio } from "effect"
 import { TestConsole } from "effect/testing"
 import { Actor, Job, WebSocketClient } from "@synod/synod"
 import { TestCluster } from "@synod/synod/testing"
@@ -212,3 +212,12 @@ inCluster("a list says that messages are on their way to a partition that is dow
     expect.stringContaining("partition 1"),
   ])
 }, { partitions: 2 })
+
+class Caller extends Context.Service<Caller, string>()("Caller") {}
+
+inCluster("shows the caller that a message carries", function* () {
+  yield* run(() => Effect.provideService(Inbox.send("a").Put({ text: "no" }), Caller, "ann"))
+  const [{ id }] = yield* listed()
+  expect(yield* said(Messages.show(undefined, id))).toContain('caller {"Caller":"ann"}')
+  expect(JSON.parse((yield* said(Messages.show(undefined, id), true))[0]!).caller).toEqual({ Caller: "ann" })
+}, { services: [room([], { provided: { Caller: Schema.String } }), inbox(() => new Refused())] })

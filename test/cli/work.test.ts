@@ -67,6 +67,16 @@ describe("synod queues, for jobs with one orderBy", () => {
     expect(yield* said(jobs.show(queue, id))).toEqual([expect.stringContaining("synod messages list --all")])
   }, options)
 
+  inCluster("names the actor of a job", function* () {
+    yield* enqueueTwo
+    const { id } = (yield* All.list({ queue })).jobs[0]!
+    expect(yield* said(Work.printList(ofJobs, jobs, {}, 9))).toEqual([
+      "| queue | id | state | age | attempts | last error | actor |",
+      expect.stringMatching(/\| down \| Room \{.*"hall"\} \|$/),
+    ])
+    expect(yield* said(jobs.show(queue, id))).toContainEqual(expect.stringMatching(/^actor Room .*"hall"/))
+  }, options)
+
   inCluster("says that a purge leaves the later ones", function* () {
     yield* enqueueTwo
     const lines = yield* said(Work.purgeAll(ofJobs, jobs, { name: queue, state: "delayed" }, true))

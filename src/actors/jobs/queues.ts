@@ -74,7 +74,7 @@ export const gaugesOf = (actor: string): Gauges<State> =>
     },
   }))
 
-const jobOf = (entry: Outbox.Entry, { dateMs }: Now): Job => {
+const jobOf = (type: Type, entry: Outbox.Entry, { dateMs }: Now): Job => {
   const progress = progressOf(entry)
   return {
     queue: queueOf(entry.procedure),
@@ -83,6 +83,7 @@ const jobOf = (entry: Outbox.Entry, { dateMs }: Now): Job => {
     ageMs: dateMs - progress.sinceMs,
     attempts: progress.attempts,
     lastError: entry.fault?.error ?? progress.error ?? null,
+    actor: { type: type.contract.name, key: JSON.parse(entry.actor) },
   }
 }
 
@@ -118,7 +119,7 @@ export const handlersOf = (type: Type): Handlers<Procedures, State, never> => ({
     const found = select(type, state, selection, call).take(limit + 1).toArray()
     const last = found.length > limit ? found[limit - 1] : undefined
     const next = last ? [placeOf(last.procedure, progressOf(last)), Outbox.keyOf(last)] as const : null
-    return [state, { jobs: found.slice(0, limit).map((entry) => jobOf(entry, now)), next }]
+    return [state, { jobs: found.slice(0, limit).map((entry) => jobOf(type, entry, now)), next }]
   },
   *_queueShow(state, named, call) {
     const entry = yield* find(type, state, named, call)
@@ -127,7 +128,7 @@ export const handlersOf = (type: Type): Handlers<Procedures, State, never> => ({
       entry: Outbox.keyOf(entry),
       payload: JSON.parse(entry.payload),
     })
-    return [state, { ...jobOf(entry, yield* nowOf(call)), json }]
+    return [state, { ...jobOf(type, entry, yield* nowOf(call)), json }]
   },
   *_queueRetry(state, named, call) {
     const entry = yield* find(type, state, named, call)

@@ -56,7 +56,7 @@ export type StoreCall<A> = Effect.Effect<A, Error, ReplicatedClient | Stdio.Stdi
 
 /** The service of a kind of work. `show`, `retry` and `cancel` print their outcome. */
 export interface Store<State extends string> {
-  /** The head of the table of `list`. */
+  /** The head of the table of `list`. Its last columns are left out if no row has them. */
   readonly head: ReadonlyArray<string>
   readonly count: (
     filter: Partial<PurgeFilter<State>> & { readonly after?: string },
@@ -123,9 +123,11 @@ export const printList = Effect.fnUntraced(
       items.push(...page.items)
       after = page.next
     }
+    const rows = items.map(({ cells }) => cells)
+    const head = store.head.filter((_, column) => rows.some(({ length }) => length > column))
     yield* printAll(
       items.map(({ value }) => value),
-      items.length === 0 ? `there are no such ${piece}s` : tableOf([store.head, ...items.map(({ cells }) => cells)]),
+      items.length === 0 ? `there are no such ${piece}s` : tableOf([head, ...rows]),
     )
     if (items.length === 0 && filter.name !== undefined) yield* suggestName(store, filter.name)
     if (after !== null) yield* printError(`There are more ${piece}s than these ${limit}. Raise --limit to see them.`)

@@ -17,7 +17,7 @@ import { saysNoProcedure } from "../../replicated/wire/wording.ts"
 import * as Letters from "../../services/partitions/letters.ts"
 import { allClusters, atPartition } from "../deployment.ts"
 import { failure } from "../failure.ts"
-import { fieldsOf, print, printAll, printError, startOf } from "../output.ts"
+import { fieldsOf, nameOfActor, print, printAll, printError, startOf } from "../output.ts"
 import { tableOf } from "../table.ts"
 import type { StoreCall } from "./Store.ts"
 
@@ -124,9 +124,6 @@ const describe = (found: Found) => {
   }
 }
 
-const nameOf = (actor: { readonly type: string; readonly key: unknown } | null): string | null =>
-  actor === null ? null : actor.key === null ? actor.type : `${actor.type} ${JSON.stringify(actor.key)}`
-
 const head = ["id", "kind", "state", "sender", "receiver", "procedure", "attempts", "error"]
 
 /** In JSON, all healthy entries have the state "waiting", and programs count on that. People also see which jobs run. */
@@ -135,7 +132,7 @@ const stateInWords = (entry: Entry): string => leaseOf(entry.progress) === undef
 const cellsOf = (found: Found) => {
   const { attempts, error, id, kind, procedure, receiver, sender } = describe(found)
   const state = stateInWords(found.entry)
-  return [id, kind, state, nameOf(sender), nameOf(receiver), procedure, `${attempts}`, error].map(startOf)
+  return [id, kind, state, nameOfActor(sender), nameOfActor(receiver), procedure, `${attempts}`, error].map(startOf)
 }
 
 const hasLetters = Effect.fnUntraced(function* ({ partition, type }: Keeper) {
@@ -186,10 +183,19 @@ const find = Effect.fnUntraced(function* (type: string | undefined, id: string) 
 /** Prints an entry with its payload and its whole error. */
 export const show = Effect.fnUntraced(function* (type: string | undefined, id: string) {
   const found = yield* find(type, id)
+  const { provided: caller = null } = found.entry
   const shown = describe(found)
   const { attempts, payload, receiver, sender } = shown
-  const texts = { sender: nameOf(sender), receiver: nameOf(receiver), payload: JSON.stringify(payload) }
-  yield* print(shown, fieldsOf({ ...shown, ...texts, state: stateInWords(found.entry), attempts: `${attempts}` }))
+  const texts = {
+    sender: nameOfActor(sender),
+    receiver: nameOfActor(receiver),
+    payload: JSON.stringify(payload),
+    caller,
+  }
+  yield* print(
+    { ...shown, ...caller !== null && { caller: JSON.parse(caller) } },
+    fieldsOf({ ...shown, ...texts, state: stateInWords(found.entry), attempts: `${attempts}` }),
+  )
 })
 
 const staysAside =

@@ -7,7 +7,7 @@ import { Effect } from "effect"
 import * as All from "../../services/stores/queue/all.ts"
 import { mayBeOfActors } from "../../services/stores/queue/ofActors.ts"
 import type { Job, JobState } from "../../services/stores/queue/operators.ts"
-import { ageOf, fieldsOf, print, printError, startOf } from "../output.ts"
+import { ageOf, fieldsOf, nameOfActor, print, printError, startOf } from "../output.ts"
 import type { Filter, Store } from "./Store.ts"
 
 const withQueue = <F extends Filter<JobState>>({ name, ...rest }: F) => ({
@@ -15,13 +15,14 @@ const withQueue = <F extends Filter<JobState>>({ name, ...rest }: F) => ({
   ...name !== undefined && { queue: name },
 })
 
-const cellsOf = ({ ageMs, attempts, id, lastError, queue, state }: Job): ReadonlyArray<string> => [
+const cellsOf = ({ actor, ageMs, attempts, id, lastError, queue, state }: Job): ReadonlyArray<string> => [
   queue,
   id,
   state,
   ageOf(ageMs),
   `${attempts}`,
   startOf(lastError),
+  ...actor === undefined ? [] : [startOf(nameOfActor(actor))],
 ]
 
 const startsOver = "the job starts over, after any that wait with the same orderBy"
@@ -31,7 +32,7 @@ const laterJobs = "If these had an orderBy, the next of each order begins now. "
 
 /** The service of queues, and the jobs of actors. */
 export const store: Store<JobState> = {
-  head: ["queue", "id", "state", "age", "attempts", "last error"],
+  head: ["queue", "id", "state", "age", "attempts", "last error", "actor"],
   count: Effect.fnUntraced(function* (filter) {
     const { next, tallies } = yield* All.count(withQueue(filter))
     return { items: tallies.map(({ queue: name, ...rest }) => ({ name, ...rest })), next }
@@ -42,10 +43,11 @@ export const store: Store<JobState> = {
   }),
   show: Effect.fnUntraced(function* (queue, id) {
     const { json, ...job } = yield* All.show({ queue, id })
-    const { ageMs, attempts, lastError, state } = job
+    const { actor = null, ageMs, attempts, lastError, state } = job
+    const fields = { queue, id, actor: nameOfActor(actor), state, age: ageOf(ageMs), attempts: `${attempts}` }
     yield* print(
       { ...job, value: json && JSON.parse(json) },
-      fieldsOf({ queue, id, state, age: ageOf(ageMs), attempts: `${attempts}`, value: json, "last error": lastError }),
+      fieldsOf({ ...fields, value: json, "last error": lastError }),
     )
   }),
   retry: Effect.fnUntraced(function* (queue, id) {

@@ -54,6 +54,8 @@ export const Job = Schema.Struct({
   ageMs: Schema.NullOr(Schema.Finite),
   attempts: Schema.Natural,
   lastError: Schema.NullOr(Schema.String),
+  /** The actor that has enqueued it, if any. */
+  actor: Schema.optionalKey(Schema.Struct({ type: Schema.String, key: Schema.Json })),
 })
 export type Job = typeof Job.Type
 
