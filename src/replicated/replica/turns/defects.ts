@@ -21,7 +21,8 @@ export const overrun = (limitMs: number): Overrun =>
 export const repeated = (allowedMs: number, { limitMs, procedure }: Runnable): Overrun =>
   new Overrun(
     `it was stopped after ${inWords(allowedMs)}, because an earlier run of ${procedure} had used up its time limit ` +
-      `of ${inWords(limitMs)} or its memory, or had ended its node; look for an endless loop, or ${moreTime}`,
+      `of ${inWords(limitMs)} or its memory, or had ended its node; this short limit lasts for five minutes or more. ` +
+      `Wait, look for an endless loop, or ${moreTime}`,
     false,
   )
 
