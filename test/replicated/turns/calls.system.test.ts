@@ -27,6 +27,7 @@ const Mill = Actor.make("Mill", {
     Rpc.make("StoreAll", { payload }),
     Rpc.make("Burst", { payload: { length: Schema.Int } }),
     Rpc.make("Hurry", { payload }).annotate(TimeLimit, "100 millis"),
+    Rpc.make("Jam").annotate(TimeLimit, "1 second"),
     Rpc.make("Sift", { payload }).annotate(TimeLimit, "Infinity"),
     Rpc.make("Weigh", { payload, success: Schema.Int }).annotate(ReadOnly, true),
   ),
@@ -50,6 +51,7 @@ const server = Actor.implement(Mill, {
     StoreAll: (each) => Effect.forEach(Array(20).keys(), (n) => Mill.send(`${n}`).Store(each), { discard: true }),
     Burst: ({ length }) => Effect.die(new Error("x".repeat(length))),
     Hurry: ({ ms }) => spend(ms),
+    Jam: (_, mill) => Effect.flatMap(mill.state, (sacks) => spend(-sacks)),
     Sift: ({ ms }) => spend(ms),
     Weigh: ({ ms }, mill) => (weighings++, Effect.andThen(spend(ms), mill.state)),
   },
@@ -265,6 +267,27 @@ it.effect("the slow calls of a transaction do not pause for that transaction", (
     const { Grind } = (yield* Mill.client)("own")
     const [took] = yield* Effect.timed(Transaction.run(Effect.replicateEffect(Grind({ ms: 150 }), 10)))
     expect(Duration.toMillis(took)).toBeLessThan(2000)
+  }).pipe(onCluster))
+
+it.effect("the calls of transactions take turns too, when a lock is free that they all share", () =>
+  Effect.gen(function* () {
+    const { Grind, Weigh } = (yield* Mill.client)("locked")
+    yield* Effect.forkChild(Transaction.run(Effect.andThen(Grind({ ms: 0 }), Effect.sleep(1500))))
+    const seen: Array<number> = []
+    const read = Effect.map(Transaction.run(Weigh({ ms: 20 })), (sacks) => seen.push(sacks))
+    const reads = Effect.delay(Effect.replicateEffect(read, 20, { concurrency: 20 }), 50)
+    expect(Math.max(...yield* waitsBeside(reads, 150))).toBeLessThan(120)
+    expect(seen).toEqual(Array(20).fill(1))
+  }).pipe(onCluster))
+
+it.effect("calls that turn endless when their lock is free cost others one time limit, and not one each", () =>
+  Effect.gen(function* () {
+    const { Grind, Jam } = (yield* Mill.client)("locked")
+    const holder = yield* Effect.forkChild(Transaction.run(Effect.andThen(Grind({ ms: 0 }), Effect.sleep(1500))))
+    const jam = Effect.exit(Transaction.run(Jam(), { timeout: "30 seconds" }))
+    const jams = Effect.delay(Effect.replicateEffect(jam, 10, { concurrency: 10 }), 50)
+    expect(Math.max(...yield* waitsBeside(jams, 150))).toBeLessThan(2000)
+    expect(yield* Fiber.await(holder)).toEqual(Exit.void)
   }).pipe(onCluster))
 
 it.effect("an actor's slow call does not wait for the slow messages that it has sent", () =>

@@ -159,7 +159,7 @@ export class Scheduler {
     if (job._tag === "Read") return void this.late.push([name, done])
     this.woken = waiter
     if (job._tag === "Call") {
-      const answer = job.transaction !== undefined || this.runner.hasTime() ? this.runner.call(job) : deferred
+      const answer = this.runner.hasTime() ? this.runner.call(job) : deferred
       if (answer !== waiting) this.late.push([name, answer])
     } else this.resumeDueWork(job.name)
     this.woken = undefined

@@ -83,6 +83,8 @@ export class Slice implements Pace {
   private running: Timed | undefined
   hadSlowRun = false
   private resumed = 0
+  /** Whether a run that was stopped in an earlier try of this batch has died at once. Its time is spent all the same. */
+  private hadStoppedRun = false
   private resumedRow: DueRow | undefined
   private readonly beganMs: number
   private lapMs: number
@@ -164,7 +166,7 @@ export class Slice implements Pace {
   /** The first one always may, so that a stream of transactions cannot starve them. */
   resumes(): boolean {
     this.lap("calls")
-    return this.resumed++ === 0 || (!this.hadSlowRun && this.usedMs.calls < batchSliceMs)
+    return this.resumed++ === 0 || (!this.hadSlowRun && !this.hadStoppedRun && this.usedMs.calls < batchSliceMs)
   }
 
   resumesRow(service: ServiceInstance, row: DueRow): boolean {
@@ -209,9 +211,8 @@ export class Slice implements Pace {
     if (kind === "calls" && !this.called.has("ordinary")) this.rowsBefore = service.dueWork.rows.size
     const { crashes, overruns } = this.with.turns
     const refusal = crashes.begin(runnable, run, nameOfWork)
-    if (refusal !== undefined && overruns.defectOf(run, nameOfRun) === undefined) {
-      overruns.quarantine(nameOfRun(run), refusal)
-    }
+    if (overruns.defectOf(run, nameOfRun) !== undefined) this.hadStoppedRun = true
+    else if (refusal !== undefined) overruns.quarantine(nameOfRun(run), refusal)
   }
 
   finish(): void {
