@@ -32,6 +32,7 @@ import type { Procedure } from "./Procedure.ts"
 import type { ServiceInstance, ServiceResult } from "./ServiceInstance.ts"
 import { type KeptAnswer, measure, measureWithin, ownerOf } from "./Sessions.ts"
 import type { State } from "./State.ts"
+import type { LockSet } from "./transactions/locks.ts"
 import { type Late, Scheduler } from "./transactions/Scheduler.ts"
 import type { SpeculativeRun } from "./transactions/SpeculativeRun.ts"
 import type { Transactions } from "./transactions/Transactions.ts"
@@ -140,8 +141,8 @@ export abstract class Evaluator extends MachineState {
       timestamp: this,
       instanceOf: (name) => this.services.get(name),
       commit: (writes, as) => this.commitWrites(writes, as),
-      mayGoOn: (writes) => this.mayGoOn(writes),
-      mayCommit: (writes) => this.mayCommit(writes),
+      mayGoOn: (writes, held) => this.mayGoOn(writes, held),
+      mayCommit: (writes, held) => this.mayCommit(writes, held),
       call: (call) => this.callOnce(call, this.seed),
       hasTime: () => this.pace?.resumes() !== false,
       runDue: (service) => this.runDue(service, this.seed),
@@ -242,12 +243,12 @@ export abstract class Evaluator extends MachineState {
     this.commit([writes[as](this.inner.named(writes.service))])
   }
 
-  protected mayGoOn(writes: UncommittedWrites): boolean {
+  protected mayGoOn(writes: UncommittedWrites, _held: LockSet): boolean {
     return writes.fits(this.services.get(writes.service)?.service)
   }
 
   /** An entry of a log of commands keeps its outcome. */
-  protected mayCommit(_: UncommittedWrites): boolean {
+  protected mayCommit(_writes: UncommittedWrites, _held: LockSet): boolean {
     return true
   }
 

@@ -30,6 +30,7 @@ import { withMoves } from "./stored/moves.ts"
 import { diff, lengthOf } from "./stored/Patch.ts"
 import { type Data, readerOf, StoredState, unused } from "./StoredState.ts"
 import type { SpeculativeRun } from "./transactions/SpeculativeRun.ts"
+import type { LockSet } from "./transactions/locks.ts"
 import type { UncommittedWrites } from "./transactions/UncommittedWrites.ts"
 import type { ClientWrite, ServiceWrite } from "./WriteSet.ts"
 
@@ -206,14 +207,14 @@ export class LeaderEvaluator extends Evaluator {
     }
   }
 
-  protected override mayGoOn(writes: UncommittedWrites): boolean {
+  protected override mayGoOn(writes: UncommittedWrites, held: LockSet): boolean {
     const service = this.services.get(writes.service)
-    return service !== undefined && !isRefusedBy(service, writes)
+    return service !== undefined && !isRefusedBy(service, writes, held)
   }
 
-  protected override mayCommit(writes: UncommittedWrites): boolean {
+  protected override mayCommit(writes: UncommittedWrites, held: LockSet): boolean {
     const service = this.services.get(writes.service)
-    return service === undefined || !isRefusedBy(service, writes)
+    return service === undefined || !isRefusedBy(service, writes, held)
   }
 
   /** A transaction has promised to commit. If this version cannot read its rows, they are stored as they are. */

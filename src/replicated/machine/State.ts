@@ -76,8 +76,8 @@ export abstract class State {
   /** The next version, for a result of `validateAndFreeze`. Throws if that cannot be stored. */
   abstract with(frozen: unknown): State
 
-  /** Describes a frozen value apart from its tables. */
-  abstract restOf(frozen: unknown): Rest
+  /** Describes a frozen value apart from its tables. It was made from this state with an `earlier` rest, if there is one. */
+  abstract restOf(frozen: unknown, earlier: Rest | undefined): Rest
 
   /** Why this program cannot work with the state, if so. Then `value` throws. */
   get obstacle(): Obstacle | undefined {

@@ -202,17 +202,17 @@ export class StoredState extends State implements Data {
     }
   }
 
-  restOf(frozen: unknown): Rest {
+  restOf(frozen: unknown, earlier: Rest | undefined): Rest {
     const rest = this.service.layout().withTables(frozen, (place) => tableAt(this.value, place))
-    const { stored } = this.with(rest)
+    // Another version may have made the earlier one, with fields that this one does not know.
+    const { stored } = (earlier?.patch === undefined ? this : this.withPatch(earlier.patch)).with(rest)
     invariant(stored !== undefined, "a state was stored as nothing")
     // A patch that changes nothing still replaces that of an earlier call.
     return { patch: Patch.diff(stored, this.stored) ?? (isFields(stored) ? {} : Patch.whole(stored)) }
   }
 
   override withRest(rest: Rest): State {
-    if (rest.patch === undefined) return super.withRest(rest)
-    return this.withData({ stored: Patch.apply(rest.patch, this.stored), migrations: this.migrations })
+    return rest.patch === undefined ? super.withRest(rest) : this.withPatch(rest.patch)
   }
 
   override storedRow(place: Place, key: Key, row: Row, old: Row | undefined): Stored | undefined {
@@ -260,6 +260,10 @@ export class StoredState extends State implements Data {
     const name = ["state", ...path].join(".")
     return this.service.codecs().tables.find(({ codec }) => codec.definition === definition && codec.name === name)
       ?.codec
+  }
+
+  private withPatch(patch: Patch.Patch): StoredState {
+    return this.withData({ stored: Patch.apply(patch, this.stored), migrations: this.migrations })
   }
 
   /** Throws if this program cannot read it. */

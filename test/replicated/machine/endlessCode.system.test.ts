@@ -99,8 +99,8 @@ it.each(Object.keys(versions))(
     bench.pass(1)
     bench.commit(ticket)
     for (let slices = 0; slices < 5; slices++) bench.pass(1)
-    // The other three loop once in the commit, and once more when the stored row is read.
-    const isStoppedOnce = code === "its key" || code.includes("migration")
+    // The others loop once in the commit, and once more when the stored row is read.
+    const isStoppedOnce = code.includes("migration")
     expect([bench.peek("S.Size"), stops]).toEqual([2, isStoppedOnce ? [1] : [1, 1]])
   },
 )

@@ -4,6 +4,7 @@ import { Effect, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { Migration, ReadOnly, ReplicatedService, Table } from "@synod/synod"
 import { preflight } from "../../../src/replicated/machine/deploy/preflight.ts"
+import { maxTransactionCalls } from "../../../src/replicated/machine/limits.ts"
 import { compile } from "../../../src/replicated/machine/Procedure.ts"
 import { finish } from "../../../src/replicated/machine/snapshot/Work.ts"
 import { MemoryEngine } from "../../../src/storage/rows/Engine.ts"
@@ -284,4 +285,86 @@ it("a call that has waited for it is refused by a leader that lacks the procedur
   bench.restart([{ ...New, rpcs: New.rpcs.omit("Set") }])
   bench.commit(ticket)
   expect([waiting.result, bench.peek("S.All")]).toEqual([expect.stringContaining('has no procedure "Set"'), [1, row]])
+})
+
+it.each([["set", {}, { note: "kept" }], ["removed", { note: "old" }, {}]])(
+  "keeps a field outside tables as it has %s it, if it goes on under a version without that field",
+  (_, before, after) => {
+    const Calls = Schema.Struct({ calls: Schema.Int })
+    const Noted = Schema.Struct({ ...Calls.fields, note: Schema.optionalKey(Schema.String) })
+    const having = (state: Schema.Codec<typeof Calls.Type, unknown>) =>
+      ReplicatedService.make("S", {
+        rpcs: RpcGroup.make(
+          Rpc.make("Set", { payload: { next: state } }),
+          Rpc.make("All", { success: state }).annotate(ReadOnly, true),
+        ),
+        ...{ state, initial: { calls: 0 } },
+        handlers: { Set: (_, { next }) => Effect.succeed([next, undefined]), All: (all) => Effect.succeed([all, all]) },
+      })
+    const bench = new TransactionBench(having(Noted))
+    bench.call(undefined, "S.Set", { next: { calls: 0, ...before } })
+    const ticket = bench.begin()
+    bench.call(ticket, "S.Set", { next: { calls: 1, ...after } })
+    bench.restart([having(Calls)])
+    bench.call(ticket, "S.Set", { next: { calls: 2 } })
+    bench.commit(ticket)
+    bench.restart()
+    expect(bench.peek("S.All")).toEqual({ calls: 2, ...after })
+  },
+)
+
+/** Its functions have the same text whatever their helpers are. */
+const Users = (ofId: (id: string) => string, ofName: (name: string) => string, indexes = {}) => {
+  const row = Schema.Struct({ id: Schema.String, name: Schema.String })
+  const state = Table.schema(row, { key: ({ id }) => ofId(id), unique: { name: ({ name }) => ofName(name) }, indexes })
+  return ReplicatedService.make("S", {
+    rpcs: RpcGroup.make(Rpc.make("Set", { payload: row })),
+    ...{ state, initial: Table.empty(state) },
+    handlers: { Set: (rows, row) => Effect.sync(() => [Table.set(rows, row), undefined]) },
+  })
+}
+
+const lower = (text: string) => text.toLowerCase()
+
+const openWithAnn = (home?: typeof elsewhere) => {
+  const bench = new TransactionBench(Users(String, String))
+  bench.call(undefined, "S.Set", { id: "b", name: "bob" })
+  const ticket = bench.begin(home)
+  bench.call(ticket, "S.Set", { id: "A", name: "Ann" })
+  return { bench, ticket }
+}
+
+it.each([
+  ["another key", Users(lower, String), "aborted"],
+  ["another key in an index", Users(String, lower), "aborted"],
+  ["the same keys", Users(String, String), "open"],
+])("is aborted only if the next version gives its row other keys (%s)", (_, next, fate) => {
+  const { bench, ticket } = openWithAnn()
+  bench.restart([next])
+  expect(bench.commit(ticket)).toEqual([fate])
+})
+
+it("keeps no other writer from its table if an index is added, and the one that it has read stays", () => {
+  const { bench } = openWithAnn(elsewhere)
+  bench.restart([Users(String, String, { length: ({ name }: { name: string }) => name.length })])
+  expect(["cat", "Ann"].map((name) => bench.call(undefined, "S.Set", { id: name, name }))).toEqual([null, "waits"])
+})
+
+it("keeps writers from its table if a helper has changed the index that it has read, although that is rebuilt at once", () => {
+  const { bench } = openWithAnn(elsewhere)
+  bench.restart([Users(String, (name) => name.toUpperCase())])
+  expect(bench.call(undefined, "S.Set", { id: "c", name: "cat" })).toBe("waits")
+})
+
+it("may make all its calls, although a migration has converted its rows", () => {
+  const bench = new TransactionBench(People(Before!))
+  bench.call(undefined, "S.Set", { row: { id: 1, name: "ann" } })
+  const ticket = bench.begin()
+  for (let calls = 1; calls < maxTransactionCalls; calls++) bench.call(ticket, "S.Set", { row: { id: 2, name: "bob" } })
+  bench.restart([People(After!, [toMail])])
+  for (let slices = 0; slices < 3; slices++) bench.pass(1)
+  expect([1, 2].map(() => bench.call(ticket, "S.All"))).toEqual([
+    [{ id: 1, mail: "ann@x" }, { id: 2, mail: "bob@x" }],
+    expect.stringContaining("makes more than"),
+  ])
 })

@@ -8,10 +8,15 @@
  * @module
  */
 import { Equal, Result } from "effect"
+import { invariant } from "../../../internal/invariant.ts"
 import { partAt } from "../../../model/storable/Storable.ts"
+import { isSame } from "../../../model/table/Key.ts"
+import type { Rows } from "../../../model/table/Rows.ts"
 import type { IsOver } from "../../../model/table/tree.ts"
+import type { TableCodec } from "../codec/TableCodec.ts"
 import type { Written } from "../State.ts"
 import { changesTables } from "../stored/Patch.ts"
+import { isRows } from "../stored/Stored.ts"
 import { type Lock, LockSet, type RangeLock } from "../transactions/locks.ts"
 import type { OpenTransaction } from "../transactions/OpenTransaction.ts"
 import type { Transactions } from "../transactions/Transactions.ts"
@@ -38,11 +43,34 @@ const outlasts = (lock: Lock, steps: Steps): boolean =>
 const replaceTables = ({ rest }: UncommittedWrites): boolean =>
   rest !== undefined && (rest.patch === undefined || changesTables(rest.patch))
 
-/** The tables that are stored with other indexes than this version has, or with other keys in them. */
-const reindexedIn = ({ state }: Version): ReadonlyArray<string> =>
-  state.tables.filter(({ codec, path, rows }) =>
-    rows !== partAt(state.stored, path) || !Equal.equals(rows.header.built, codec.definition.header.built)
-  ).map(({ codec }) => codec.name)
+/** Whether an index has other keys in the rows as they are stored than this version gives them. */
+const hasChanged = (index: string, stored: Rows, loaded: Rows, { definition }: TableCodec): boolean => {
+  if ([stored, loaded].some(({ header }) => header.built[index] !== definition.header.built[index])) return true
+  // A small table is indexed again at once, so its header does not show a changed helper.
+  let differs = false
+  loaded.visitDifferences(stored, (_, now, last) => {
+    differs ||= !isSame(now?.keyIn(index), last?.keyIn(index))
+  })
+  return differs
+}
+
+/** Tells the locks on a service that have lost their meaning, because this version has other indexes, or other keys in them. */
+const voidingIn = ({ service, state }: Version): (lock: Lock) => boolean => {
+  /** The indexes that stay the same, in the tables where any change. */
+  const kept = new Map<string, ReadonlyArray<string>>()
+  for (const { codec, path, rows } of state.tables) {
+    const stored = partAt(state.stored, path)
+    invariant(isRows(stored, "Table"), "a table with a place of its own is not stored as a table")
+    if (rows === stored && Equal.equals(rows.header.built, codec.definition.header.built)) continue
+    const indexes = codec.definition.indexes.map(({ name }) => name)
+    kept.set(codec.name, indexes.filter((index) => !hasChanged(index, stored, rows, codec)))
+  }
+  return (lock) => {
+    if (lock.service !== service.name) return false
+    if (lock._tag === "Write") return kept.has(tableOf(lock.table))
+    return isOnIndex(lock) && kept.get(tableOf(lock.table))?.every((index) => index !== lock.range.index) === true
+  }
+}
 
 /** Nobody can tell which keys of the new index a range of the old one stands for. */
 const onWholeTable = (lock: RangeLock): RangeLock => ({ ...lock, range: {}, last: null })
@@ -103,9 +131,7 @@ export class OpenTransactions {
     const { name } = version.service
     const users = this.transactions.open.values().filter((open) => open.hasUsed(name)).toArray()
     if (users.length === 0) return
-    const reindexed = reindexedIn(version)
-    const isVoid = (lock: Lock) =>
-      lock.service === name && (lock._tag === "Write" || isOnIndex(lock)) && reindexed.includes(tableOf(lock.table))
+    const isVoid = voidingIn(version)
     for (const open of users) {
       const voided = open.lockSet.locks.filter(isVoid)
       if (voided.length === 0) continue

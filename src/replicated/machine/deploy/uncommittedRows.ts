@@ -23,7 +23,7 @@ export interface Version {
 /** What a transaction has written to each table that this version has. */
 export const tablesIn = (
   writes: UncommittedWrites,
-  { service }: Version,
+  { service }: Pick<Version, "service">,
 ): ReadonlyArray<readonly [Place, ReadonlyArray<Written>]> => {
   const names = new Set(writes.places)
   const places = service.layout().places.filter(({ name }) => names.has(name))

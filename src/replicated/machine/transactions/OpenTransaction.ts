@@ -133,9 +133,9 @@ export class OpenTransaction implements Claim {
     return this.excessOf({ lockSet: lockSet.difference(this.lockSet), uncommitted }, replacedLength)
   }
 
-  /** Takes over the locks and the changes of a call. */
+  /** Takes over the locks and the changes of a call, or the rows that a migration has converted. Only those come without locks. */
   add({ lockSet, uncommitted }: Grant): void {
-    this.calls++
+    if (lockSet.size > 0 || uncommitted.length === 0) this.calls++
     if (this.lockSet.size === 0) this.lockSet = lockSet
     else this.lockSet.merge(lockSet)
     for (const writes of uncommitted) {

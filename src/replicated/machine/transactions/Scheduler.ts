@@ -28,9 +28,9 @@ export interface Runner {
   readonly instanceOf: (service: string) => ServiceInstance | undefined
   /** Lets the changes of a single call take effect, or those of a transaction. */
   readonly commit: (writes: UncommittedWrites, as: "asItIs" | "committed") => void
-  /** Whether a transaction that has made these changes may make further calls, and whether its home may commit it. */
-  readonly mayGoOn: (writes: UncommittedWrites) => boolean
-  readonly mayCommit: (writes: UncommittedWrites) => boolean
+  /** Whether a transaction with these changes and locks may make further calls, and whether its home may commit it. */
+  readonly mayGoOn: (writes: UncommittedWrites, held: LockSet) => boolean
+  readonly mayCommit: (writes: UncommittedWrites, held: LockSet) => boolean
   /** Applies a call again, within its session. */
   readonly call: (call: Call) => Answer
   /** Whether the batch has time for that. */
@@ -90,7 +90,8 @@ export class Scheduler {
     const effects: Effects = {
       nowMs: () => runner.timestamp.nowMs,
       commit: (uncommitted) => Iterator.from(uncommitted).forEach((writes) => runner.commit(writes, "committed")),
-      mayCommit: ({ uncommitted }) => uncommitted.values().every(runner.mayCommit),
+      mayCommit: ({ lockSet, uncommitted }) =>
+        uncommitted.values().every((writes) => runner.mayCommit(writes, lockSet)),
       dismiss: ({ job, name }) => {
         const isOfTransaction = job._tag === "Call" && job.transaction !== undefined
         this.late.push([name, isOfTransaction ? aborted(abortedInQueue) : waiting])
@@ -197,7 +198,7 @@ export class Scheduler {
     const open = transactions.join(ticket, call.session)
     if (typeof open === "string") return aborted(open)
     for (const [name, writes] of open.uncommitted) {
-      if (!this.runner.mayGoOn(writes)) {
+      if (!this.runner.mayGoOn(writes, open.lockSet)) {
         return aborted(`it began under another version of "${name}"`)
       }
     }

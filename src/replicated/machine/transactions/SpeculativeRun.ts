@@ -115,7 +115,9 @@ export class SpeculativeRun implements Isolation<ServiceInstance> {
   private compare(instance: ServiceInstance, latest: unknown): Pick<Access, "locks" | "writes"> {
     const [{ given, reads }, { layout, name: service }] = [this.access(instance), instance.service]
     const [writes, locks] = [new UncommittedWrites(service), new Array<Lock>()]
-    if (!layout().haveSameRest(latest, given)) writes.rest = instance.state.restOf(latest)
+    if (!layout().haveSameRest(latest, given)) {
+      writes.rest = instance.state.restOf(latest, this.pending?.get(service)?.rest)
+    }
     let isReplaced = false
     for (const [place, observer] of reads) {
       const [table, old] = [tableAt(latest, place), tableAt(given, place)]
