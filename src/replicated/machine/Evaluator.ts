@@ -107,7 +107,7 @@ export interface Pace {
   /** Whether the entry at this index may run. If not, the batch ends before it. */
   takes(index: number): boolean
   /** Whether a call whose locks are free again may run in this batch. If not, it goes back to its node's queue. */
-  resumes(): boolean
+  resumes(call: Call): boolean
   /** Called right before an outermost handler runs. */
   begin(run: Run): void
   /** Whether a due row whose locks are free again may run in this batch. If not, it waits for its turn. */
@@ -144,7 +144,7 @@ export abstract class Evaluator extends MachineState {
       mayGoOn: (writes, held) => this.mayGoOn(writes, held),
       mayCommit: (writes, held) => this.mayCommit(writes, held),
       call: (call) => this.callOnce(call, this.seed),
-      hasTime: () => this.pace?.resumes() !== false,
+      hasTime: (call) => this.pace?.resumes(call) !== false,
       runDue: (service) => this.runDue(service, this.seed),
       runRow: (service, row) => this.runRow(service, row),
       runFreedRows: () => this.pace?.freeRows() && this.sweep(),

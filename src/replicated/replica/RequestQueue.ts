@@ -90,6 +90,10 @@ const crowded: Unanswered = {
   isFinal: true,
   code: "NoRoom",
 }
+
+/** A commit may take a while, and may wake runs. So orders about transactions take turns with calls, unlike other bookkeeping. */
+const order: Runnable.Runnable = { ...Runnable.bookkeeping, procedure: `${transactions}.Order` }
+
 const ignore: Resolve = () => {}
 
 /**
@@ -211,7 +215,8 @@ export class RequestQueue {
   }
 
   private runnableOf(entry: Entry): Runnable.Runnable {
-    if (entry._tag !== "Call" || entry.service === transactions) return Runnable.bookkeeping
+    if (entry._tag !== "Call") return Runnable.bookkeeping
+    if (entry.service === transactions) return order
     const found = this.with.machine.find(entry.service, entry.procedure)
     return typeof found === "string" ? Runnable.bookkeeping : Runnable.ofCall(found.procedure, entry)
   }

@@ -73,7 +73,7 @@ export const recording = (pace: Pace, choices: Choices): Pace => {
       if (isTaken) choices.entries++
       return isTaken
     },
-    resumes: () => pace.resumes() && ++choices.resumed > 0,
+    resumes: (call) => pace.resumes(call) && ++choices.resumed > 0,
     resumesRow: (service, row) => noted(pace.resumesRow(service, row)),
     freeRows: () => noted(pace.freeRows()),
     sweepsAgain: () => noted(pace.sweepsAgain()),

@@ -290,6 +290,84 @@ it.effect("calls that turn endless when their lock is free cost others one time 
     expect(yield* Fiber.await(holder)).toEqual(Exit.void)
   }).pipe(onCluster))
 
+it.effect.each(["Grind", "Remind"] as const)(
+  "slow runs that have waited for different transactions take turns when all of those commit (%s)",
+  (procedure) =>
+    Effect.gen(function* () {
+      const at = yield* Mill.client
+      const mills = Array.from({ length: 12 }, (_, n) => at(`locked ${n}`))
+      const onAll = <A, E>(act: (mill: typeof mills[0]) => Effect.Effect<A, E>) =>
+        Effect.forEach(mills, act, { concurrency: "unbounded" })
+      const hold = Fiber.join(yield* Effect.forkChild(Effect.sleep(6000)))
+      if (procedure === "Remind") yield* onAll(({ Remind }) => Remind({ ms: 100 }))
+      yield* Effect.forkChild(
+        onAll(({ Grind }) => Transaction.run(Effect.andThen(Grind({ ms: 0 }), hold), { timeout: "30 seconds" })),
+      )
+      yield* Effect.sleep(100)
+      if (procedure === "Grind") yield* Effect.forkChild(onAll(({ Grind }) => Grind({ ms: 100 })))
+      yield* Effect.sleep(5500)
+      expect(Math.max(...yield* waitsBeside(Effect.void, 150))).toBeLessThan(200)
+      yield* Effect.sleep(3000)
+      expect(yield* onAll(({ Weigh }) => Weigh({ ms: 0 }))).toEqual(Array(12).fill(2))
+    }).pipe(onCluster),
+)
+
+it.effect("a call passes a row of commits whose rows are slow to index", () => {
+  const Shelf = Actor.make("Shelf", { key: Schema.Int, rpcs: RpcGroup.make(Rpc.make("Put")) })
+  const slowly = ({ id }: { id: number }) => (busyFor(20), id)
+  const books = Table.schema(Schema.Struct({ id: Schema.Int }), { key: ({ id }) => id, indexes: { slowly } })
+  const shelves = Actor.implement(Shelf, {
+    tables: { books },
+    handlers: { Put: (_, { books }) => books.set({ id: 1 }) },
+  })
+  return Effect.gen(function* () {
+    const at = yield* Shelf.client
+    const hold = Fiber.join(yield* Effect.forkChild(Effect.sleep(8000)))
+    const put = (key: number) => Transaction.run(Effect.andThen(at(key).Put(), hold), { timeout: "30 seconds" })
+    const puts = yield* Effect.forkChild(Effect.forEach(Array(30).keys(), put, { concurrency: 30 }))
+    yield* Effect.sleep(7500)
+    expect(Math.max(...yield* waitsBeside(Effect.void, 100))).toBeLessThan(250)
+    yield* Fiber.join(puts)
+  }).pipe(Effect.provide(TestCluster.layer({ services: [server, shelves], timeLimits: true })))
+})
+
+it.effect("a call passes a row of commits that each wake a run which nobody can know to be slow", () => {
+  const names = Array.from({ length: 12 }, (_, n) => `Stick${n}`)
+  const Gate = Actor.make("Gate", { key: Schema.String, rpcs: RpcGroup.make(...names.map((name) => Rpc.make(name))) })
+  // The first run for an actor is quick, and all later ones are slow.
+  const stick = (_: void, gate: Actor.Self<typeof Gate, number>) =>
+    Effect.flatMap(gate.update((runs) => runs + 1), (runs) => spend(runs > 1 ? 100 : 0))
+  const handlers = Object.fromEntries(names.map((name) => [name, stick]))
+  const gates = Actor.implement(Gate, { state: Schema.Int, initial: 0, handlers })
+  return Effect.gen(function* () {
+    const at = yield* Gate.client
+    const hold = Fiber.join(yield* Effect.forkChild(Effect.sleep(1000)))
+    for (const name of names) {
+      const call = at(name)[name]!()
+      yield* Effect.forkChild(Transaction.run(Effect.andThen(call, hold)))
+      yield* Effect.forkChild(Effect.delay(call, 100))
+    }
+    expect(Math.max(...yield* waitsBeside(Effect.void, 150))).toBeLessThan(350)
+  }).pipe(Effect.provide(TestCluster.layer({ services: [server, gates], timeLimits: true })))
+})
+
+it.effect.each(["Grind", "Remind"] as const)(
+  "a stream of transactions on its actor does not starve a slow run (%s)",
+  (procedure) =>
+    Effect.gen(function* () {
+      const mill = (yield* Mill.client)("locked")
+      let commits = 0
+      const once = Transaction.run(Effect.andThen(mill.Grind({ ms: 0 }), Effect.sleep(300)))
+      const stream = Effect.forever(Effect.map(once, () => commits++))
+      const streams = yield* Effect.forkChild(Effect.replicateEffect(stream, 3, { concurrency: 3 }))
+      yield* Effect.forkChild(Effect.delay(mill[procedure]({ ms: 100 }), 100))
+      yield* Effect.sleep(5000)
+      const unseen = Effect.map(mill.Weigh({ ms: 0 }), (sacks) => sacks - commits)
+      expect([yield* unseen, commits > 8]).toEqual([1, true])
+      yield* Fiber.interrupt(streams)
+    }).pipe(onCluster),
+)
+
 it.effect("an actor's slow call does not wait for the slow messages that it has sent", () =>
   Effect.gen(function* () {
     const { Grind, Spread } = (yield* Mill.client)("sender")

@@ -34,9 +34,9 @@ export interface Runner {
   /** Applies a call again, within its session. */
   readonly call: (call: Call) => Answer
   /** Whether the batch has time for that. */
-  readonly hasTime: () => boolean
+  readonly hasTime: (call: Call) => boolean
   readonly runDue: (service: ServiceInstance) => void
-  /** Runs one due row, even a slow one, if the batch has time. */
+  /** Runs one due row, if the batch has time. */
   readonly runRow: (service: ServiceInstance, row: DueRow) => void
   /** Runs the due rows whose locks are free again, if a leader has kept track of them. */
   readonly runFreedRows: () => void
@@ -160,7 +160,7 @@ export class Scheduler {
     if (job._tag === "Read") return void this.late.push([name, done])
     this.woken = waiter
     if (job._tag === "Call") {
-      const answer = this.runner.hasTime() ? this.runner.call(job) : deferred
+      const answer = this.runner.hasTime(job) ? this.runner.call(job) : deferred
       if (answer !== waiting) this.late.push([name, answer])
     } else this.resumeDueWork(job.name)
     this.woken = undefined

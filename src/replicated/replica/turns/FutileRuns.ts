@@ -8,12 +8,9 @@
 /** As long as a service waits before it tries its skipped rows again. */
 const pauseMs = 10_000
 
-/** The calls that have waited for a run have been answered by then. */
-const settleMs = 1000
-
 export class FutileRuns {
-  /** By the names of their rows. Each has taken a while, so there are few. */
-  private readonly runs = new Map<string, { readonly endMs: number; readonly isFirst: boolean }>()
+  /** When each has ended, by the name of its row. Each has taken a while, so there are few. */
+  private readonly runs = new Map<string, number>()
   private readonly nowMs: () => number
 
   constructor(nowMs: () => number) {
@@ -22,19 +19,12 @@ export class FutileRuns {
 
   /** Those that should not run again yet. */
   get paused(): Set<string> {
-    return new Set(this.runs.entries().filter(([, { endMs }]) => this.nowMs() < endMs + pauseMs).map(([name]) => name))
+    return new Set(this.runs.entries().filter(([, endMs]) => this.nowMs() < endMs + pauseMs).map(([name]) => name))
   }
 
   note(name: string): void {
-    const isFirst = !this.runs.has(name)
     const { paused } = this
     for (const other of this.runs.keys()) if (!paused.has(other)) this.runs.delete(other)
-    this.runs.set(name, { endMs: this.nowMs(), isFirst })
-  }
-
-  /** Whether a row whose locks are free again must let others go first. It does so only once, or transactions could starve it. */
-  givesWay(name: string): boolean {
-    const run = this.runs.get(name)
-    return run !== undefined && run.isFirst && this.nowMs() < run.endMs + settleMs
+    this.runs.set(name, this.nowMs())
   }
 }

@@ -23,6 +23,7 @@ import { briefMs } from "./times.ts"
 import { Overruns } from "./Overruns.ts"
 import { ShortTries, shortTryMs } from "./ShortTries.ts"
 import { SlowLanes } from "./SlowLanes.ts"
+import { WokenRuns } from "./WokenRuns.ts"
 
 /** How long a class runs before the others have a turn. */
 export const sliceMs = 10
@@ -131,6 +132,7 @@ export class Turns {
   readonly costs: Costs = new Costs()
   readonly shortTries: ShortTries = new ShortTries(this.costs, () => this.nowMs())
   readonly futileRuns: FutileRuns = new FutileRuns(() => this.nowMs())
+  readonly wokenRuns: WokenRuns = new WokenRuns(() => this.nowMs())
   readonly overruns: Overruns
   readonly crashes: Crashes
   /** The clock of its timers. */

@@ -162,14 +162,13 @@ export class Agenda {
     return true
   }
 
-  /** Whether a row whose locks are free again waits for a turn, because others have only just waited for its last run. */
-  defers(row: DueRow): boolean {
+  /** Lets a row whose locks are free again wait for a turn, although its last run was futile. */
+  endPause(row: DueRow): void {
     const name = this.nameOf(row)
-    if (!this.turns.futileRuns.givesWay(name)) return false
+    if (!this.turns.futileRuns.paused.has(name)) return
     this.paused.delete(name)
     this.endTurn()
     this.waiting.unshift(this.skipped.take((blocker) => blocker === undefined))
-    return true
   }
 
   /** Goes back to the plain order. */
@@ -330,8 +329,7 @@ export class Agenda {
     return this.turns.isSlow(runnable) && this.turns.overruns.defectOf(row, this.nameOf) === undefined
   }
 
-  private readonly nameOf = (row: DueRow): string =>
-    nameOfRun({ where: this.whereOf(row), reason: { _tag: "Row", row } })
+  readonly nameOf = (row: DueRow): string => nameOfRun({ where: this.whereOf(row), reason: { _tag: "Row", row } })
 
   runnableOf(row: DueRow): Runnable {
     const { actor, sender } = this.ownersOf(row)

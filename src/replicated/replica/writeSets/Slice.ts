@@ -9,15 +9,16 @@ import { violated } from "../../../internal/invariant.ts"
 import { finishPromises } from "../../../internal/time/microtasks.ts"
 import { isUnderLimit } from "../../../internal/time/timeLimit.ts"
 import { defaultTimeLimitMs } from "../../machine/annotations.ts"
+import type { Call } from "../../machine/Batch.ts"
 import type { DueRow } from "../../machine/DueRows.ts"
 import type { Pace, Run } from "../../machine/Evaluator.ts"
 import type { LeaderEvaluator } from "../../machine/LeaderEvaluator.ts"
 import type { Prefetcher } from "../../machine/rows/StoredTables.ts"
-import { ofCall, type Runnable } from "../../machine/Runnable.ts"
+import { bookkeeping, ofCall, type Runnable } from "../../machine/Runnable.ts"
 import type { ServiceInstance } from "../../machine/ServiceInstance.ts"
 import type { Draft, Request } from "../RequestQueue.ts"
 import { areAlike, calmRuns, lightMs, slowMs } from "../turns/Costs.ts"
-import { nameOfRun } from "../turns/names.ts"
+import { nameOfCall, nameOfRun } from "../turns/names.ts"
 import { batchSliceMs, type CallKind, sliceMs, type Turns } from "../turns/Turns.ts"
 import type { Chosen } from "./Agenda.ts"
 import type { Agendas, Located } from "./Agendas.ts"
@@ -43,7 +44,7 @@ export interface Timed {
 
 interface Dependencies {
   readonly turns: Turns
-  readonly evaluator: Pick<LeaderEvaluator, "answerLength" | "countRemovals" | "weighChanges">
+  readonly evaluator: Pick<LeaderEvaluator, "answerLength" | "countRemovals" | "find" | "weighChanges">
   /** Whether a recent write set was long. Otherwise light runs are not worth weighing. */
   readonly weighsAll: boolean
   readonly agendas: Agendas
@@ -83,8 +84,9 @@ export class Slice implements Pace {
   private running: Timed | undefined
   hadSlowRun = false
   private resumed = 0
-  /** Whether a run that was stopped in an earlier try of this batch has died at once. Its time is spent all the same. */
-  private hadStoppedRun = false
+  /** Whether the locks of a slow run have become free, and the names of those that have given way. */
+  private hasWokenSlowRun = false
+  private readonly gaveWay: Array<string> = []
   private resumedRow: DueRow | undefined
   private readonly beganMs: number
   private lapMs: number
@@ -163,18 +165,21 @@ export class Slice implements Pace {
     return true
   }
 
-  /** The first one always may, so that a stream of transactions cannot starve them. */
-  resumes(): boolean {
-    this.lap("calls")
-    return this.resumed++ === 0 || (!this.hadSlowRun && !this.hadStoppedRun && this.usedMs.calls < batchSliceMs)
+  resumes(call: Call): boolean {
+    const found = this.with.evaluator.find(call.service, call.procedure)
+    return this.mayResume(typeof found === "string" ? bookkeeping : ofCall(found.procedure, call), nameOfCall(call))
   }
 
   resumesRow(service: ServiceInstance, row: DueRow): boolean {
     const agenda = this.with.agendas.of(service)
-    if (!agenda.isDue({ row }) || agenda.defers(row)) return false
-    if (!this.resumes() || (this.resumedRow !== undefined && this.isFullOfRows)) return false
+    if (!agenda.isDue({ row })) return false
+    const runnable = agenda.runnableOf(row)
+    if ((this.resumedRow !== undefined && this.isFullOfRows) || !this.mayResume(runnable, agenda.nameOf(row))) {
+      agenda.endPause(row)
+      return false
+    }
     this.resumedRow = row
-    this.rows.set(service, agenda.runnableOf(row))
+    this.rows.set(service, runnable)
     return true
   }
 
@@ -211,8 +216,9 @@ export class Slice implements Pace {
     if (kind === "calls" && !this.called.has("ordinary")) this.rowsBefore = service.dueWork.rows.size
     const { crashes, overruns } = this.with.turns
     const refusal = crashes.begin(runnable, run, nameOfWork)
-    if (overruns.defectOf(run, nameOfRun) !== undefined) this.hadStoppedRun = true
-    else if (refusal !== undefined) overruns.quarantine(nameOfRun(run), refusal)
+    if (refusal !== undefined && overruns.defectOf(run, nameOfRun) === undefined) {
+      overruns.quarantine(nameOfRun(run), refusal)
+    }
   }
 
   finish(): void {
@@ -232,6 +238,7 @@ export class Slice implements Pace {
     this.lap("calls")
     const { usedMs: { calls, due }, with: { agendas, turns } } = this
     this.noteRuns()
+    this.noteWokenRuns()
     if (this.draft.requests.length > 0) turns.used("calls", calls)
     for (const kind of this.called) turns.noteCall(kind)
     if (this.rows.size > 0 || due >= batchSliceMs / 2) turns.used("due", due)
@@ -249,6 +256,29 @@ export class Slice implements Pace {
       light = ms < lightMs ? runnable : undefined
       if (repeats < calmRuns && turns.overruns.defectOf(run, nameOfRun) === undefined) turns.ran(runnable, ms)
     }
+  }
+
+  private noteWokenRuns(): void {
+    const { gaveWay, runs, with: { turns: { wokenRuns } } } = this
+    for (const name of gaveWay) wokenRuns.noteGivingWay(name)
+    const slow = this.resumed > 0 ? runs.findLast(({ canWait, ms }) => !canWait && ms >= slowMs) : undefined
+    if (slow !== undefined) wokenRuns.pause(slow.ms)
+  }
+
+  /**
+   * Outside a pause, the first quick one always may, so that a stream of transactions cannot starve them. None follows a slow one, even if
+   * that has given way: they must keep their order.
+   */
+  private mayResume(runnable: Runnable, name: string): boolean {
+    const { turns, turns: { wokenRuns } } = this.with
+    this.lap("calls")
+    const isOver = this.hasWokenSlowRun || this.hadSlowRun || this.usedMs.calls >= batchSliceMs
+    const hasTime = (this.resumed++ === 0 || !isOver) && !wokenRuns.isPausingAt(this.beganMs)
+    if (!turns.isSlow(runnable)) return hasTime
+    this.hasWokenSlowRun = true
+    if (hasTime && wokenRuns.hasGivenWay(name)) return true
+    this.gaveWay.push(name)
+    return false
   }
 
   /** Similar calls share one record while their total time is light. Under a time limit they do not, since a stop must blame one call. */
