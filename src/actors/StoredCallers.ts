@@ -2,13 +2,13 @@
  * The caller that a message, a timer or a job keeps: what middleware had provided to its sender.
  *
  * An entry may wait for years, and its caller's Schema may gain a field meanwhile. Its handler still runs then, with the fields
- * that the stored caller has. It dies only if it reads another.
+ * that the stored caller has. It dies only if it reads another. If the Schema does not show its fields, it dies if it reads any.
  *
  * An older version may run an entry too, during a deploy or after a rollback. What it sends keeps the parts that it does not know.
  *
  * @module
  */
-import { Cause, Context, Exit, Predicate, Record, Result, Schema } from "effect"
+import { Cause, Context, Exit, Predicate, Record, Result, Schema, SchemaAST } from "effect"
 import { memoize } from "effect/Function"
 import { messageOf } from "../internal/messageOf.ts"
 import { schemaForJson, schemaForValue } from "../replicated/machine/callers/borrowed.ts"
@@ -26,8 +26,10 @@ const isStruct = (schema: AnySchema): schema is Struct => Predicate.hasProperty(
 const isUnion = (schema: AnySchema): schema is AnySchema & { readonly members: ReadonlyArray<AnySchema> } =>
   Predicate.hasProperty(schema, "members")
 
-const isOptional = (schema: AnySchema): schema is AnySchema & { readonly schema: AnySchema } =>
-  schema.ast.context?.isOptional === true && Predicate.hasProperty(schema, "schema")
+/** Whether it only makes another Schema optional, or gives that a brand. */
+const isWrapper = (schema: AnySchema): schema is AnySchema & { readonly schema: AnySchema } =>
+  Predicate.hasProperty(schema, "schema") &&
+  (schema.ast.context?.isOptional === true || Predicate.hasProperty(schema, "identifier"))
 
 const isArray = (schema: AnySchema): schema is AnySchema & { readonly value: AnySchema } =>
   schema.ast._tag === "Arrays" && Predicate.hasProperty(schema, "value")
@@ -53,10 +55,10 @@ const unreadable = (path: string) => (): never => {
   throw new Error(`it has read ${path}, which the caller that was stored with it lacks or has in another form; ${cure}`)
 }
 
-/** The members of a union, also those of an optional field. Any other Schema is its only member. */
+/** The members of a union, also within a wrapper. Any other Schema is its only member. */
 const membersOf = (schema: AnySchema): ReadonlyArray<AnySchema> => {
   if (isUnion(schema)) return schema.members.flatMap(membersOf)
-  return isOptional(schema) ? membersOf(schema.schema) : [schema]
+  return isWrapper(schema) ? membersOf(schema.schema) : [schema]
 }
 
 /** Whether JSON may come from an earlier version of this member: it has its tags, and no field of another. */
@@ -102,6 +104,19 @@ const incompleteStruct = (schema: Struct, json: unknown, path: string): object |
   return value
 }
 
+const isObjectOrNothing = (type: SchemaAST.AST): boolean => {
+  if (type._tag === "Union") return type.types.every(isObjectOrNothing)
+  if (type._tag === "Suspend") return isObjectOrNothing(type.thunk())
+  return ["Objects", "Arrays", "Declaration", "Null", "Undefined"].includes(type._tag)
+}
+
+/** An object that can only be passed on; `undefined` if the value may be a primitive, since nobody would notice a comparison with it. */
+const opaque = (schema: AnySchema, json: Schema.Json, path: string): object | undefined => {
+  if (json === null || !isObjectOrNothing(SchemaAST.toType(schema.ast))) return undefined
+  const die = unreadable(`a part of ${path}`)
+  return new Proxy({}, { get: die, has: die, ownKeys: die, getOwnPropertyDescriptor: die, getPrototypeOf: die })
+}
+
 const mismatch = (key: string, cause: Cause.Cause<unknown>): string =>
   `its stored caller does not match the Schema of "${key}" in "provided": ${messageOf(Cause.squash(cause))}; ${cure}`
 
@@ -114,8 +129,16 @@ const keyIn = (stored: string): string => stored.startsWith(unread) ? stored.sli
 
 const isFields = (json: Schema.Json | undefined): json is Schema.JsonObject => Predicate.isObject(json)
 
+/** The object or array within a string, as `Schema.fromJsonString` writes it. */
+const jsonIn = (text: string): Schema.Json | undefined =>
+  /^[[{]/.test(text) ? Result.getOrUndefined(Result.try((): Schema.Json => JSON.parse(text))) : undefined
+
 /** Adds the fields that a Schema has left out of a stored value. */
 const withFieldsOf = (json: Schema.Json, original: Schema.Json | undefined): Schema.Json => {
+  if (Predicate.isString(json) && Predicate.isString(original) && json !== original) {
+    const inner = jsonIn(json)
+    return inner === undefined ? json : JSON.stringify(withFieldsOf(inner, jsonIn(original)))
+  }
   if (Array.isArray(json) && Array.isArray(original) && json.length === original.length) {
     return json.map((item, at) => withFieldsOf(item, original[at]))
   }
@@ -156,7 +179,7 @@ export const decode = (schemas: ProvidedByKey, text: string): Context.Context<ne
     }
     const schema = schemaForJson(declared, json)
     const decoded = codecOf(schema).decode(json)
-    const value = Exit.isSuccess(decoded) ? decoded.value : incomplete(schema, json, key)
+    const value = Exit.isSuccess(decoded) ? decoded.value : incomplete(schema, json, key) ?? opaque(schema, json, key)
     if (Exit.isFailure(decoded) && value === undefined) return mismatch(key, decoded.cause)
     if (Predicate.isObjectOrArray(value)) originals.set(value, { json, isComplete: Exit.isSuccess(decoded) })
     services.set(key, value)

@@ -111,6 +111,39 @@ it("an older version passes on the fields and the services that it does not know
   expect(JSON.parse(passedOn(JSON.stringify(stored), older, older, newer))).toEqual(stored)
 })
 
+it("an older version passes on the fields that it does not know within a JSON string", () => {
+  const stored = JSON.stringify({ Caller: JSON.stringify({ name: "ann", role: "admin" }) })
+  expect(passedOn(stored, { Caller: Schema.fromJsonString(Named) })).toBe(stored)
+})
+
+const callerIn = (schema: Schema.Codec<unknown, unknown>, stored: string) =>
+  Context.getUnsafe(
+    StoredCallers.decode(new Map([["Caller", schema]]), stored) as Context.Context<never>,
+    Context.Service<User>("Caller"),
+  )
+
+it("a caller with a brand keeps its old fields when it gains one", () => {
+  const caller = callerIn(WithRole.pipe(Schema.brand("User")), '{"Caller":{"name":"ann"}}')
+  expect(caller.name).toBe("ann")
+  expect(() => caller.role).toThrow("Caller.role")
+})
+
+it.each<[string, Schema.Codec<unknown, unknown>, unknown]>([
+  ["an Option", Schema.Option(WithRole), { _tag: "Some", value: { name: "ann" } }],
+  ["other keys", WithRole.pipe(Schema.encodeKeys({ name: "sub" })), { sub: "ann" }],
+  ["a JSON string", Schema.fromJsonString(WithRole), '{"name":"ann"}'],
+  ["a suspended Schema", Schema.suspend(() => WithRole), { name: "ann" }],
+])("a caller that gains a field within %s is passed on whole, and throws if it is read", (_, schema, json) => {
+  const stored = JSON.stringify({ Caller: json })
+  expect(passedOn(stored, { Caller: schema })).toBe(stored)
+  expect(() => callerIn(schema, stored).name).toThrow("a part of Caller")
+})
+
+it("a caller that has become a plain value is refused, since a comparison with it would not throw", () => {
+  expect(StoredCallers.decode(new Map([["Caller", Schema.String]]), '{"Caller":{"name":"ann"}}'))
+    .toContain("does not match the Schema")
+})
+
 it("a service that a version has only passed on does not look renamed when another is added", () => {
   const stored = passedOn('{"Caller":{"name":"ann"},"Tenant":"acme"}', { Caller: Named })
   const schemas = new Map<string, Schema.Codec<unknown, unknown>>([["Caller", Named], ["Region", Schema.String]])
