@@ -3,16 +3,15 @@
  *
  * @module
  */
+import { Predicate } from "effect"
 import { builtin } from "../builtin.ts"
 import { once } from "../memoize.ts"
 
-interface Host {
-  exit(...args: ReadonlyArray<unknown>): never
-}
-
-const hosts = once((): ReadonlyArray<Host> => {
-  const { Deno }: { readonly Deno?: Host; readonly process?: object } = globalThis
-  return Deno === undefined ? [builtin("node:process")] : [builtin("node:process"), Deno]
+/** The functions that end the process. Deno's global `close` is one, and code calls that when it has forgotten to define its own. */
+const exits = once((): ReadonlyArray<readonly [host: object, name: string]> => {
+  const { Deno }: { readonly Deno?: object; readonly process?: object } = globalThis
+  const ofNode = [builtin("node:process"), "exit"] as const
+  return Deno === undefined ? [ofNode] : [ofNode, [Deno, "exit"], [globalThis, "close"]]
 })
 
 /** Nothing can stop an `exit` that was imported by name. Once that has told its listeners, the process must end. */
@@ -33,15 +32,16 @@ export const refuseExit = (): never => {
   throw new Error("a handler may not end its process; throw an error in place of the call of exit")
 }
 
-/** Makes `process.exit` and `Deno.exit` call `check` first, which may throw. Returns a function that undoes this. */
+/** Makes those functions call `check` first, which may throw. Returns a function that undoes this. */
 export const guardExits = (check: () => void): () => void => {
-  const undo = hosts().map((host) => {
-    const { exit } = host
-    host.exit = (...args) => {
+  const undo = exits().map(([host, name]) => {
+    const exit: unknown = Reflect.get(host, name)
+    if (!Predicate.isFunction(exit)) return () => {}
+    Reflect.set(host, name, (...args: ReadonlyArray<unknown>): unknown => {
       if (!isExiting) check()
-      return exit.apply(host, [...args])
-    }
-    return () => host.exit = exit
+      return Reflect.apply(exit, host, args)
+    })
+    return () => Reflect.set(host, name, exit)
   })
   return () => undo.forEach((step) => step())
 }
