@@ -37,6 +37,7 @@ import { type Late, Scheduler } from "./transactions/Scheduler.ts"
 import type { SpeculativeRun } from "./transactions/SpeculativeRun.ts"
 import type { Transactions } from "./transactions/Transactions.ts"
 import type { UncommittedWrites } from "./transactions/UncommittedWrites.ts"
+import type { Waiter } from "./transactions/Waiters.ts"
 import type { ClientWrite, Publication, ServiceWrite, WriteSet } from "./WriteSet.ts"
 
 /**
@@ -112,6 +113,12 @@ export interface Pace {
   begin(run: Run): void
   /** Whether a due row whose locks are free again may run in this batch. If not, it waits for its turn. */
   resumesRow(service: ServiceInstance, row: DueRow): boolean
+  /** Called when a waiter leaves the queue for locks without its run. */
+  left(waiter: Waiter): void
+  /** When the job with this name began to wait, if it has left the queue in an earlier batch. */
+  beganMsOf(job: string): number | undefined
+  /** Whether the batch is the turn of a slow row. */
+  isForSlowRow(): boolean
   /** Called when locks were freed. Returns whether any due row has waited for them. */
   freeRows(): boolean
   /** Whether the rows that the last call has made due may run in its own batch. */
@@ -145,6 +152,9 @@ export abstract class Evaluator extends MachineState {
       mayCommit: (writes, held) => this.mayCommit(writes, held),
       call: (call) => this.callOnce(call, this.seed),
       hasTime: (call) => this.pace?.resumes(call) !== false,
+      left: (waiter) => this.pace?.left(waiter),
+      beganMsOf: (job) => this.pace?.beganMsOf(job),
+      isRowSlow: () => this.pace?.isForSlowRow() === true,
       runDue: (service) => this.runDue(service, this.seed),
       runRow: (service, row) => this.runRow(service, row),
       runFreedRows: () => this.pace?.freeRows() && this.sweep(),

@@ -27,6 +27,10 @@ export interface Choices {
   entries: number
   /** How many calls ran after they had waited for locks. */
   resumed: number
+  /** When the calls began to wait that the leader has remembered from the queue for locks. */
+  readonly beganMs: Map<string, number>
+  /** Whether the batch was the turn of a slow row, if that has mattered. */
+  isForSlowRow: boolean
   /** The order of the services in each sweep for due work. */
   readonly orders: Array<ReadonlyArray<string>>
   readonly rows: Array<ChosenRow>
@@ -41,6 +45,8 @@ export const noChoices = (batch: Batch): Choices => ({
   batch,
   entries: 0,
   resumed: 0,
+  beganMs: new Map(),
+  isForSlowRow: false,
   orders: [],
   rows: [],
   wentOn: [],
@@ -73,6 +79,13 @@ export const recording = (pace: Pace, choices: Choices): Pace => {
       if (isTaken) choices.entries++
       return isTaken
     },
+    left: (waiter) => pace.left(waiter),
+    beganMsOf: (job) => {
+      const ms = pace.beganMsOf(job)
+      if (ms !== undefined) choices.beganMs.set(job, ms)
+      return ms
+    },
+    isForSlowRow: () => choices.isForSlowRow = pace.isForSlowRow(),
     resumes: (call) => pace.resumes(call) && ++choices.resumed > 0,
     resumesRow: (service, row) => noted(pace.resumesRow(service, row)),
     freeRows: () => noted(pace.freeRows()),
@@ -107,6 +120,9 @@ export const following = (choices: Choices, machine: MachineState): Pace => {
       done.entries = Math.min(index + 1, choices.entries)
       return index < choices.entries
     },
+    left: () => {},
+    beganMsOf: (job) => choices.beganMs.get(job),
+    isForSlowRow: () => choices.isForSlowRow,
     resumes: () => done.resumed++ < choices.resumed,
     resumesRow: goesOn,
     freeRows: goesOn,

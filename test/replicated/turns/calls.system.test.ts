@@ -28,12 +28,15 @@ const Mill = Actor.make("Mill", {
     Rpc.make("Burst", { payload: { length: Schema.Int } }),
     Rpc.make("Hurry", { payload }).annotate(TimeLimit, "100 millis"),
     Rpc.make("Jam").annotate(TimeLimit, "1 second"),
+    Rpc.make("Sieve"),
+    Rpc.make("SieveLater"),
     Rpc.make("Sift", { payload }).annotate(TimeLimit, "Infinity"),
     Rpc.make("Weigh", { payload, success: Schema.Int }).annotate(ReadOnly, true),
   ),
 })
 
 let weighings = 0
+let sievings = 0
 const spend = (ms: number) => Effect.sync(() => busyFor(ms < 0 ? Infinity : ms))
 
 const server = Actor.implement(Mill, {
@@ -52,6 +55,8 @@ const server = Actor.implement(Mill, {
     Burst: ({ length }) => Effect.die(new Error("x".repeat(length))),
     Hurry: ({ ms }) => spend(ms),
     Jam: (_, mill) => Effect.flatMap(mill.state, (sacks) => spend(-sacks)),
+    Sieve: (_, mill) => (sievings++, Effect.andThen(spend(100), mill.update((sacks) => sacks + 1000))),
+    SieveLater: (_, mill) => mill.timer("sieve", { after: 1000 }).Sieve(),
     Sift: ({ ms }) => spend(ms),
     Weigh: ({ ms }, mill) => (weighings++, Effect.andThen(spend(ms), mill.state)),
   },
@@ -367,6 +372,40 @@ it.effect.each(["Grind", "Remind"] as const)(
       yield* Fiber.interrupt(streams)
     }).pipe(onCluster),
 )
+
+/** Keeps so many transactions going on a mill, each for 200 ms. */
+const keepLocking = Effect.fnUntraced(function* (key: string, count: number) {
+  const { Grind } = (yield* Mill.client)(key)
+  const once = Transaction.run(Effect.andThen(Grind({ ms: 0 }), Effect.sleep(200)), { timeout: "20 seconds" })
+  yield* Effect.forkChild(Effect.replicateEffect(Effect.forever(once), count, { concurrency: count }))
+})
+
+it.effect.each([0, 260])(
+  "a slow timer runs only a few times beside a queue of transactions, while %d others wait for locks",
+  (others) =>
+    Effect.gen(function* () {
+      const at = yield* Mill.client
+      const mills = Array.from({ length: others }, (_, n) => at(`other ${n}`))
+      for (const { Remind, Grind } of mills) {
+        yield* Remind({ ms: 0 })
+        const hold = Effect.andThen(Grind({ ms: 0 }), Effect.never)
+        yield* Effect.forkChild(Transaction.run(hold, { timeout: "60 seconds" }))
+      }
+      yield* Effect.andThen(Effect.sleep(1500), at("locked").SieveLater())
+      sievings = 0
+      yield* keepLocking("locked", 12)
+      yield* Effect.sleep(9000)
+      expect(yield* at("locked").Weigh({ ms: 0 })).toBeGreaterThan(1000)
+      expect(sievings).toBeLessThanOrEqual(others === 0 ? 3 : 4)
+    }).pipe(onCluster),
+)
+
+it.effect("a call keeps its rank in a queue for locks that is longer than it may wait at a time", () =>
+  Effect.gen(function* () {
+    yield* Effect.andThen(keepLocking("locked", 25), Effect.sleep(500))
+    const [took] = yield* Effect.timed((yield* Mill.client)("locked").Grind({ ms: 0 }))
+    expect(Duration.toMillis(took)).toBeLessThan(6000)
+  }).pipe(onCluster))
 
 it.effect("an actor's slow call does not wait for the slow messages that it has sent", () =>
   Effect.gen(function* () {

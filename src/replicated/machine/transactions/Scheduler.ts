@@ -35,6 +35,11 @@ export interface Runner {
   readonly call: (call: Call) => Answer
   /** Whether the batch has time for that. */
   readonly hasTime: (call: Call) => boolean
+  /** A waiter has left the queue without its run. If its call is sent again, a leader may remember when it began to wait. */
+  readonly left: (waiter: Waiter) => void
+  readonly beganMsOf: (job: string) => number | undefined
+  /** Whether the due row that is running is slow. */
+  readonly isRowSlow: () => boolean
   readonly runDue: (service: ServiceInstance) => void
   /** Runs one due row, if the batch has time. */
   readonly runRow: (service: ServiceInstance, row: DueRow) => void
@@ -92,7 +97,9 @@ export class Scheduler {
       commit: (uncommitted) => Iterator.from(uncommitted).forEach((writes) => runner.commit(writes, "committed")),
       mayCommit: ({ lockSet, uncommitted }) =>
         uncommitted.values().every((writes) => runner.mayCommit(writes, lockSet)),
-      dismiss: ({ job, name }) => {
+      dismiss: (waiter) => {
+        const { job, name } = waiter
+        runner.left(waiter)
         const isOfTransaction = job._tag === "Call" && job.transaction !== undefined
         this.late.push([name, isOfTransaction ? aborted(abortedInQueue) : waiting])
       },
@@ -140,6 +147,10 @@ export class Scheduler {
     return this.transactions.held.conflictsOf(lockSet).some((other) => other.rank.name === rank.name)
   }
 
+  hasPlace(service: string, row: DueRow): boolean {
+    return this.transactions.waiters.find({ _tag: "Due", name: nameOfRow(service, row) }) !== undefined
+  }
+
   /** Gives a read a place in the queue, or its turn at once. */
   awaitLocks(name: string, locks: ReadonlyArray<Lock>): Answer {
     const job: Job = { _tag: "Read", name }
@@ -161,6 +172,7 @@ export class Scheduler {
     this.woken = waiter
     if (job._tag === "Call") {
       const answer = this.runner.hasTime(job) ? this.runner.call(job) : deferred
+      if (answer === deferred) this.runner.left(waiter)
       if (answer !== waiting) this.late.push([name, answer])
     } else this.resumeDueWork(job.name)
     this.woken = undefined
@@ -177,13 +189,15 @@ export class Scheduler {
     if (found !== undefined) runRow(found.service, found.row)
   }
 
-  /** Of the rows that wait for the same locks, only the first gets a place. */
+  /** Of the quick rows that wait for the same locks, only the first gets a place. */
   private enqueueRow(service: string, row: DueRow): void {
     const { lockSet } = this.blockersOfDueWork.get(service) ?? violated("a due row waits without a blocker")
     const { marks } = this.contested(bounded(lockSet))
     const isOfRow = ({ job }: Waiter) => job._tag === "Due" && this.runner.instanceOf(job.name) === undefined
     const others = this.transactions.waiters.all.filter(isOfRow)
-    if (others.length >= maxWaitingRows || others.some((other) => marks.isSubsetOf(other.lockSet.marks))) return
+    const isSlow = this.runner.isRowSlow()
+    if (others.length >= maxWaitingRows[isSlow ? "slow" : "quick"]) return
+    if (!isSlow && others.some((other) => marks.isSubsetOf(other.lockSet.marks))) return
     const name = nameOfRow(service, row)
     this.waitIfLocked({ _tag: "Due", name }, lockSet)
     this.blockersOfDueWork.delete(name)
@@ -256,7 +270,8 @@ export class Scheduler {
   private rankOf(job: Job, lockSet: LockSet, earlier: Waiter | undefined): Rank {
     const { dateMs, nowMs } = this.runner.timestamp
     const youngest = this.transactions.held.conflictsOf(lockSet).at(-1)
-    const beganMs = Math.max(earlier?.rank.beganMs ?? dateMs ?? nowMs, (youngest?.rank.beganMs ?? -Infinity) + 1)
+    const ownMs = earlier?.rank.beganMs ?? this.runner.beganMsOf(nameOfJob(job)) ?? dateMs ?? nowMs
+    const beganMs = Math.max(ownMs, (youngest?.rank.beganMs ?? -Infinity) + 1)
     return { beganMs: Math.min(beganMs, Number.MAX_SAFE_INTEGER), name: nameOfJob(job) }
   }
 

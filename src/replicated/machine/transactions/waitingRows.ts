@@ -9,8 +9,11 @@ import { Cursor } from "../../../model/table/Key.ts"
 import { DueRow } from "../DueRows.ts"
 import type { ServiceInstance } from "../ServiceInstance.ts"
 
-/** The most rows that have a place. The others are tried again whenever their blocker has ended. */
-export const maxWaitingRows = 256
+/**
+ * The most rows that have a place. The others are tried again whenever their blocker has ended. A slow row must then wait for a
+ * turn, and might find the next transaction there each time. So slow rows still get a place when quick ones do not.
+ */
+export const maxWaitingRows = { quick: 256, slow: 4096 } as const
 
 const decoder = once(() =>
   Schema.decodeUnknownOption(

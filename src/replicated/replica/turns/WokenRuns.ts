@@ -7,6 +7,8 @@
  *
  * A pause follows each slow run that has gone on at once, whether or not it was known to be slow. Meanwhile all give way, even quick ones.
  *
+ * A call also leaves the queue when it has waited for a few seconds. Either way it keeps its age, so later transactions stay behind it.
+ *
  * @module
  */
 import { Recent } from "../../../internal/Recent.ts"
@@ -15,6 +17,8 @@ import { maxWaiters } from "../../machine/limits.ts"
 export class WokenRuns {
   /** By the names of the runs. */
   private readonly gaveWay = new Recent<true>(maxWaiters)
+  /** By the names of their jobs in the queue. */
+  private readonly beganMs = new Recent<number>(maxWaiters)
   private pauseEndsMs = -Infinity
   private readonly nowMs: () => number
 
@@ -30,7 +34,16 @@ export class WokenRuns {
     return atMs < this.pauseEndsMs
   }
 
-  /** Call this and `pause` once their batch is evaluated. If that is stopped, its next try must decide in the same way. */
+  beganMsOf(job: string): number | undefined {
+    return this.beganMs.get(job)
+  }
+
+  // Call these once their batch is evaluated. If that is stopped, its next try must decide in the same way.
+
+  keepAge(job: string, beganMs: number): void {
+    this.beganMs.set(job, beganMs)
+  }
+
   noteGivingWay(name: string): void {
     this.gaveWay.set(name, true)
   }

@@ -155,7 +155,12 @@ export class Agenda {
   /** Takes back the skipped rows whose locks are free again. Returns whether there are any. */
   freeRows(): boolean {
     if (this.skipped.isEmpty || !this.hasOwners) return false
-    const free = this.skipped.take((blocker) => blocker !== undefined && !this.evaluator.scheduler.stillBlocks(blocker))
+    const { evaluator: { scheduler }, service: { service: { name } } } = this
+    // By the time of its turn, a slow row would meet the next transaction. Its place in their queue wakes it.
+    const free = this.skipped.take(
+      (blocker) => blocker !== undefined && !scheduler.stillBlocks(blocker),
+      (one) => this.isSlow(one) && scheduler.hasPlace(name, one.row),
+    )
     if (free.length === 0) return false
     this.endTurn()
     this.waiting.unshift(free)

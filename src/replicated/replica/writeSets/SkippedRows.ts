@@ -24,11 +24,20 @@ export class SkippedRows<A extends { readonly row: DueRow }> {
     else group.rows.push(one)
   }
 
-  /** Removes the rows that may run again, and returns them. By default all may. */
-  take(mayRun: (blocker: Blocker | undefined) => boolean = () => true): ReadonlyArray<A> {
+  /** Removes the rows that may run again by their blocker, and returns them. By default all may. It leaves any that `stays`. */
+  take(
+    mayRun: (blocker: Blocker | undefined) => boolean = () => true,
+    stays: (one: A) => boolean = () => false,
+  ): ReadonlyArray<A> {
     const free = this.groups.values().filter(({ blocker }) => mayRun(blocker)).toArray()
     for (const { blocker } of free) this.groups.delete(blocker?.rank.name)
-    const taken = free.flatMap(({ rows }) => rows)
+    const taken: Array<A> = []
+    for (const { blocker, rows } of free) {
+      for (const one of rows) {
+        if (stays(one)) this.add(one, blocker)
+        else taken.push(one)
+      }
+    }
     for (const { row } of taken) row.isSkipped = false
     return taken
   }

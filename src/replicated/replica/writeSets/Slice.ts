@@ -16,6 +16,7 @@ import type { LeaderEvaluator } from "../../machine/LeaderEvaluator.ts"
 import type { Prefetcher } from "../../machine/rows/StoredTables.ts"
 import { bookkeeping, ofCall, type Runnable } from "../../machine/Runnable.ts"
 import type { ServiceInstance } from "../../machine/ServiceInstance.ts"
+import type { Waiter } from "../../machine/transactions/Waiters.ts"
 import type { Draft, Request } from "../RequestQueue.ts"
 import { areAlike, calmRuns, lightMs, slowMs } from "../turns/Costs.ts"
 import { nameOfCall, nameOfRun } from "../turns/names.ts"
@@ -87,6 +88,8 @@ export class Slice implements Pace {
   /** Whether the locks of a slow run have become free, and the names of those that have given way. */
   private hasWokenSlowRun = false
   private readonly gaveWay: Array<string> = []
+  /** The calls that have left the queue for locks without their run. */
+  private readonly leftQueue: Array<Waiter> = []
   private resumedRow: DueRow | undefined
   private readonly beganMs: number
   private lapMs: number
@@ -183,6 +186,18 @@ export class Slice implements Pace {
     return true
   }
 
+  left(waiter: Waiter): void {
+    if (waiter.job._tag === "Call") this.leftQueue.push(waiter)
+  }
+
+  beganMsOf(job: string): number | undefined {
+    return this.with.turns.wokenRuns.beganMsOf(job)
+  }
+
+  isForSlowRow(): boolean {
+    return this.plan._tag === "SlowRow"
+  }
+
   freeRows(): boolean {
     return this.with.agendas.freeRows()
   }
@@ -259,8 +274,9 @@ export class Slice implements Pace {
   }
 
   private noteWokenRuns(): void {
-    const { gaveWay, runs, with: { turns: { wokenRuns } } } = this
+    const { gaveWay, leftQueue, runs, with: { turns: { wokenRuns } } } = this
     for (const name of gaveWay) wokenRuns.noteGivingWay(name)
+    for (const { name, rank } of leftQueue) wokenRuns.keepAge(name, rank.beganMs)
     const slow = this.resumed > 0 ? runs.findLast(({ canWait, ms }) => !canWait && ms >= slowMs) : undefined
     if (slow !== undefined) wokenRuns.pause(slow.ms)
   }
