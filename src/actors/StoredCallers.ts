@@ -104,15 +104,23 @@ const incompleteStruct = (schema: Struct, json: unknown, path: string): object |
   return value
 }
 
-const isObjectOrNothing = (type: SchemaAST.AST): boolean => {
-  if (type._tag === "Union") return type.types.every(isObjectOrNothing)
-  if (type._tag === "Suspend") return isObjectOrNothing(type.thunk())
-  return ["Objects", "Arrays", "Declaration", "Null", "Undefined"].includes(type._tag)
+const kindsOf = (type: SchemaAST.AST): ReadonlyArray<string> => {
+  if (type._tag === "Union") return type.types.flatMap(kindsOf)
+  if (type._tag === "Suspend") return kindsOf(type.thunk())
+  return type._tag === "Null" || type._tag === "Undefined" ? [] : [type._tag]
+}
+
+/** Whether JSON that a Schema refuses must have been an object. */
+const standsForObject = (json: Schema.Json, schema: AnySchema): boolean => {
+  const areObjects = kindsOf(SchemaAST.toType(schema.ast)).map((kind) =>
+    ["Objects", "Arrays", "Declaration"].includes(kind)
+  )
+  return json !== null && areObjects.includes(true) && (Predicate.isObjectOrArray(json) || !areObjects.includes(false))
 }
 
 /** An object that can only be passed on; `undefined` if the value may be a primitive, since nobody would notice a comparison with it. */
 const opaque = (schema: AnySchema, json: Schema.Json, path: string): object | undefined => {
-  if (json === null || !isObjectOrNothing(SchemaAST.toType(schema.ast))) return undefined
+  if (!standsForObject(json, schema)) return undefined
   const die = unreadable(`a part of ${path}`)
   return new Proxy({}, { get: die, has: die, ownKeys: die, getOwnPropertyDescriptor: die, getPrototypeOf: die })
 }
@@ -210,4 +218,10 @@ export const faultIn = (
     if (decoded !== undefined && Exit.isFailure(decoded)) return mismatch(key, decoded.cause)
   }
   return undefined
+}
+
+/** The keys of the services that a stored caller lacks. */
+export const lackedBy = (schemas: ProvidedByKey, text: string): ReadonlyArray<string> => {
+  const stored = new Set(parse(text).map(([key]) => keyIn(key)))
+  return schemas.keys().filter((key) => !stored.has(key)).toArray()
 }

@@ -174,6 +174,7 @@ export const implement = (actor: Usable, definition: Definition): ReplicatedServ
     *preflight(state: State, schemas: ProvidedByKey) {
       yield* Unreadable.describeAll(receivers, schemas, state.system)
       yield* Unreadable.describeCallerless(schemas, state.system)
+      yield* Unreadable.describeLacking(schemas, state.system)
       yield* Unreadable.describeAside(receivers, state.system)
       yield* describeMoved(type, state)
     },

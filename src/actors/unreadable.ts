@@ -117,3 +117,16 @@ export const describeCallerless = (schemas: ProvidedByKey, { outbox }: Channels)
     "Effect.serviceOption there, or their results will be stuck",
   ]
 }
+
+/** Notes on the provided services that stored callers lack. Only a run shows whether a handler reads one. */
+export const describeLacking = (schemas: ProvidedByKey, system: Channels): Iterable<string> => {
+  const counts = new Map<string, number>()
+  for (const { isAwaited, kind, provided } of Iterable.appendAll(system.outbox, messagesIn(system))) {
+    if (provided === undefined || kind === "failed" || isAwaited === false) continue
+    for (const key of StoredCallers.lackedBy(schemas, provided)) counts.set(key, (counts.get(key) ?? 0) + 1)
+  }
+  return counts.entries().map(([key, count]) =>
+    `note: the caller of ${count} waiting messages, timers or jobs lacks "${key}". If their handlers read that service, use ` +
+    "Effect.serviceOption there, or they will be stuck"
+  )
+}

@@ -132,6 +132,7 @@ it.each<[string, Schema.Codec<unknown, unknown>, unknown]>([
   ["an Option", Schema.Option(WithRole), { _tag: "Some", value: { name: "ann" } }],
   ["other keys", WithRole.pipe(Schema.encodeKeys({ name: "sub" })), { sub: "ann" }],
   ["a JSON string", Schema.fromJsonString(WithRole), '{"name":"ann"}'],
+  ["a union with a literal", Schema.Union([WithRole, Schema.Literal("nobody")]), { name: "ann", rank: 1 }],
   ["a suspended Schema", Schema.suspend(() => WithRole), { name: "ann" }],
 ])("a caller that gains a field within %s is passed on whole, and throws if it is read", (_, schema, json) => {
   const stored = JSON.stringify({ Caller: json })
@@ -247,7 +248,7 @@ it("a type's own Schema still finds a missing field if a related one asks for le
   expect(StoredCallers.faultIn(schemas, '{"Caller":{"name":"ann"}}')).toContain("role")
 })
 
-it("preflight fails a version that keeps its middleware, but no longer lists the stored caller", () => {
+it("preflight fails a version that keeps its middleware, but no longer lists the stored caller, and notes a new service", () => {
   const Guarded = Actor.make("Log", { rpcs: RpcGroup.make(Rpc.make("Relay")).middleware(Auth) })
   const Bare = Actor.make("Log", { rpcs: RpcGroup.make(Rpc.make("Relay")) })
   const handlers = { Relay: () => Effect.void }
@@ -262,13 +263,17 @@ it("preflight fails a version that keeps its middleware, but no longer lists the
     provided: '{"Caller":{"name":"ann"}}',
     payload: '{"key":null,"payload":null}',
   } as const
-  const check = (service: ReplicatedService.Any) => {
+  const check = (service: ReplicatedService.Any, schemas = new Map()) => {
     const state = service.initial as State
     const system = { ...state.system, outbox: Outbox.append(state.system.outbox, entry, 0) }
-    return [...compile(service).preflight!({ ...state, system }, new Map())].join()
+    return [...compile(service).preflight!({ ...state, system }, schemas)].join()
   }
   const auth = Layer.succeed(Auth, Effect.provideService(Caller, { name: "ann" }))
   expect(check(Actor.implement(Guarded, { handlers }).provide(auth))).toContain('"provided" no longer lists "Caller"')
   expect(check(Actor.implement(Guarded, { handlers, provided: { Caller: null } }).provide(auth))).toBe("")
   expect(check(Actor.implement(Bare, { handlers }))).toBe("")
+  const [fewer, more] = [{ Caller: Named }, { Caller: Named, Tenant: Schema.String }].map((provided) =>
+    check(Actor.implement(Guarded, { handlers, provided }).provide(auth), new Map(Object.entries(provided)))
+  )
+  expect([fewer, more]).toEqual(["", expect.stringMatching(/^note: .* of 1 waiting .* lacks "Tenant"/)])
 })
