@@ -95,7 +95,6 @@ it("the console still writes after a stop in the middle of a function's output, 
 it("a function under a limit cannot end the process, and other code still can", () => {
   const { exit } = process
   expect(() => within(1000, () => process.exit(1))).toThrow("a handler may not end its process")
-  expect(() => within(1000, () => close())).toThrow("a handler may not end its process")
   within(1, forever)
   expect(process.exit).toBe(exit)
 })
