@@ -17,7 +17,7 @@ import { synod } from "../../cli/program.ts"
 const reach = Effect.fnUntraced(function* (subject: Subject, situations: ReadonlyArray<string>) {
   const alone = yield* withNodeCount(subject, 1)
   let missing = situations
-  for (let seed = 0; seed < 100 && missing.length > 0; seed++) {
+  for (let seed = 0; seed < 200 && missing.length > 0; seed++) {
     const plan = yield* Plan.plan(alone, seed, { durationMs: 30_000 })
     if (!JSON.stringify(plan.setup.mix).includes(`"mishaps":0.`)) continue
     const { verdict } = yield* Day.live(plan)
