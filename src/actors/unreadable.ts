@@ -126,7 +126,7 @@ export const describeLacking = (schemas: ProvidedByKey, system: Channels): Itera
     for (const key of StoredCallers.lackedBy(schemas, provided)) counts.set(key, (counts.get(key) ?? 0) + 1)
   }
   return counts.entries().map(([key, count]) =>
-    `note: the caller of ${count} waiting messages, timers or jobs lacks "${key}". If their handlers read that service, use ` +
-    "Effect.serviceOption there, or they will be stuck"
+    `note: the caller of ${count} of the waiting messages, timers and jobs lacks "${key}". If a handler reads that service, use ` +
+    "Effect.serviceOption there, or its work will be stuck"
   )
 }

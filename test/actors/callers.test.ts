@@ -275,5 +275,5 @@ it("preflight fails a version that keeps its middleware, but no longer lists the
   const [fewer, more] = [{ Caller: Named }, { Caller: Named, Tenant: Schema.String }].map((provided) =>
     check(Actor.implement(Guarded, { handlers, provided }).provide(auth), new Map(Object.entries(provided)))
   )
-  expect([fewer, more]).toEqual(["", expect.stringMatching(/^note: .* of 1 waiting .* lacks "Tenant"/)])
+  expect([fewer, more]).toEqual(["", expect.stringMatching(/^note: .* of 1 of the waiting .* lacks "Tenant"/)])
 })

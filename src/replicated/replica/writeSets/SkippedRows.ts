@@ -24,7 +24,7 @@ export class SkippedRows<A extends { readonly row: DueRow }> {
     else group.rows.push(one)
   }
 
-  /** Removes the rows that may run again by their blocker, and returns them. By default all may. It leaves any that `stays`. */
+  /** Removes the rows whose blocker passes `mayRun`, and returns them. A row that passes `stays` is left. By default it takes all. */
   take(
     mayRun: (blocker: Blocker | undefined) => boolean = () => true,
     stays: (one: A) => boolean = () => false,

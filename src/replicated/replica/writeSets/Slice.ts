@@ -282,8 +282,8 @@ export class Slice implements Pace {
   }
 
   /**
-   * Outside a pause, the first quick one always may, so that a stream of transactions cannot starve them. None follows a slow one, even if
-   * that has given way: they must keep their order.
+   * Whether a run whose locks are free again may go on in this batch. Outside a pause, the first quick run always may, so transactions
+   * cannot starve it. No run follows a slow one, even if that has given way, or it would pass that run.
    */
   private mayResume(runnable: Runnable, name: string): boolean {
     const { turns, turns: { wokenRuns } } = this.with
