@@ -8,11 +8,11 @@
  *
  * @module
  */
-import { Cause, Context, Exit, Predicate, Record, Result, Schema, SchemaAST } from "effect"
+import { Cause, Context, Exit, Option, Predicate, Record, Result, Schema, SchemaAST } from "effect"
 import { memoize } from "effect/Function"
 import { messageOf } from "../internal/messageOf.ts"
 import { schemaForJson, schemaForValue } from "../replicated/machine/callers/borrowed.ts"
-import type { Values } from "../replicated/machine/Provided.ts"
+import { serviceIn, type Values } from "../replicated/machine/Provided.ts"
 import type { ProvidedByKey } from "../replicated/machine/Service.ts"
 import * as SchemaCodec from "../runtime/SchemaCodec.ts"
 
@@ -168,8 +168,8 @@ export const encode = (schemas: ProvidedByKey, context: Context.Context<never>):
   const unknown = Context.getOrUndefined(context, Unknown)
   if (unknown !== undefined) values.push(...Object.entries(Record.mapKeys(unknown, (key) => unread + key)))
   for (const [key, schema] of schemas) {
-    const value = Context.getOrUndefined(context, Context.Service<unknown>(key))
-    if (value !== undefined) values.push([key, encodeOne(key, schema, value)])
+    const service = serviceIn(context, key, codecOf(schema))
+    if (Option.isSome(service)) values.push([key, encodeOne(key, schema, service.value)])
   }
   return values.length === 0 ? undefined : JSON.stringify(Object.fromEntries(values))
 }

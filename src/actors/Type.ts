@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { type Context, Effect, Option, Record, Schema } from "effect"
+import { Context, Effect, Option, Record, Schema } from "effect"
 import { violated } from "../internal/invariant.ts"
 import { messageOf } from "../internal/messageOf.ts"
 import type { ActorKey, ActorKeys } from "../model/ActorKey.ts"
@@ -163,7 +163,10 @@ export class Type {
   /** The caller that an entry keeps, as JSON. `hasMiddleware` says whether the entry's procedure has any. */
   encodeCaller(context: Context.Context<never>, hasMiddleware: boolean, call: Call): string | undefined {
     if (!isReplayed(call)) return StoredCallers.encode(schemasOf(call), context) ?? (hasMiddleware ? "{}" : undefined)
-    return hasMiddleware ? JSON.stringify(this.provided.encode(context)) : undefined
+    if (!hasMiddleware) return undefined
+    // A replayed call keeps its outcome: under its rules, a service that is `undefined` was not stored.
+    const isDefined = (key: string) => Context.getOrUndefined(context, Context.Service<unknown>(key)) !== undefined
+    return JSON.stringify(Record.filter(this.provided.encode(context), (_, key) => isDefined(key)))
   }
 
   /** The services of a stored caller, or an error message. */

@@ -97,6 +97,29 @@ inCluster("a new field of the caller holds up only a timer that reads it, until 
   expect(yield* notes).toEqual(["ann at acme", "guest at acme"])
 }, { services })
 
+class Visitor extends Context.Service<Visitor, User | undefined>()("Visitor") {}
+class MaySignIn extends RpcMiddleware.Service<MaySignIn, { provides: Visitor }>()("MaySignIn") {}
+const Door = Actor.make("Door", {
+  rpcs: RpcGroup.make(Rpc.make("Ring"), Rpc.make("Answer"), Rpc.make("Heard", { success: Schema.Array(Schema.String) }))
+    .middleware(MaySignIn),
+})
+const door = Actor.implement(Door, {
+  state: Schema.Array(Schema.String),
+  initial: [],
+  provided: { Visitor: Schema.UndefinedOr(Named) },
+  handlers: {
+    Ring: (_, self) => Effect.andThen(Door.send().Answer(), self.timer("soon", { after: 10 }).Answer()),
+    Answer: (_, self) => Effect.flatMap(Visitor, (who) => Effect.asVoid(self.update((all) => [...all, `${who}`]))),
+    Heard: (_, self) => self.state,
+  },
+}).provide(Layer.succeed(MaySignIn, Effect.provideService(Visitor, undefined)))
+
+inCluster("a call, a message and a timer get a caller that is undefined", function* () {
+  const { Answer, Heard, Ring } = (yield* Door.client)()
+  yield* Effect.andThen(Ring(), Answer())
+  expect(yield* Effect.delay(Heard(), "2 seconds")).toEqual(["undefined", "undefined", "undefined"])
+}, { services: [door] })
+
 const passedOn = (text: string, ...versions: Array<Record<string, Schema.Codec<unknown, unknown>>>) =>
   versions.reduce((stored, version) => {
     const schemas = new Map(Object.entries(version))

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Cause, Context, Exit, Schema } from "effect"
+import { Cause, Context, Exit, Option, Schema } from "effect"
 import type * as Rpc from "effect/rpc/Rpc"
 import type * as RpcMiddleware from "effect/rpc/RpcMiddleware"
 import { messageOf } from "../../internal/messageOf.ts"
@@ -58,6 +58,17 @@ export const formOf = (schemas: object, refuse: (problem: string) => Error): For
   }
 }
 
+/** What a context provides under a key. `undefined` counts as a value only if the Schema allows it. */
+export const serviceIn = (
+  context: Context.Context<never>,
+  key: string,
+  codec: SchemaCodec.JsonCodec<unknown>,
+): Option.Option<unknown> =>
+  Option.filter(
+    Context.getOption(context, Context.Service<unknown>(key)),
+    (service) => service !== undefined || codec.admits(service),
+  )
+
 /** Converts the provided services of one service. */
 export class Provided {
   readonly form: Form
@@ -95,10 +106,10 @@ export class Provided {
   /** Takes the provided services from the context of a middleware. Throws if one does not match its Schema. */
   encode(context: Context.Context<never>): Values {
     const values: Array<readonly [string, Schema.Json]> = []
-    for (const [key, { encode }] of this.codecs) {
-      const service = Context.getOrUndefined(context, Context.Service<unknown>(key))
+    for (const [key, codec] of this.codecs) {
+      const service = serviceIn(context, key, codec)
       try {
-        if (service !== undefined) values.push([key, encode(service)])
+        if (Option.isSome(service)) values.push([key, codec.encode(service.value)])
       } catch (cause) {
         throw new Error(`the provided service "${key}" does not match its Schema: ${messageOf(cause)}`)
       }
