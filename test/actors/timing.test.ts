@@ -21,6 +21,12 @@ inCluster("a repeating timer keeps its grid after a past date, defects and an ou
   expect(yield* offsetAfter(3000)).toBe(123)
 })
 
+inCluster("a timer whose period is no whole number of milliseconds keeps its rate", function* () {
+  yield* run((room) => room.timer("frame", { every: 1000 / 60 }).Run(script(() => Inbox.send("ann").Put({ text: "" }))))
+  yield* Effect.sleep("3 seconds")
+  expect((yield* textsOf("ann")).length / 60).toBeCloseTo(3, 0.5)
+})
+
 let slowMs = 0
 let hasBug = false
 const slow = inbox((text) =>

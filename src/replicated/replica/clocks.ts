@@ -135,7 +135,7 @@ export class Ticker {
    * sets itself again.
    */
   arm(): void {
-    this.setAlarm?.(this.isLeading ? Math.min(this.machine.serviceDue, this.dateDueMs) : Infinity)
+    this.setAlarm?.(this.isLeading ? Math.ceil(Math.min(this.machine.serviceDue, this.dateDueMs)) : Infinity)
     if (!this.isLeading) return
     const { nextMs } = this
     // Once a tick is applied, what is due next must not wait for its repetition.
@@ -151,10 +151,14 @@ export class Ticker {
     this.lead(false)
   }
 
-  /** When to tick, or to look at the wall clock again. All these times are the service's, and `Infinity` means never. */
+  /**
+   * When to tick, or to look at the wall clock again. All these times are the service's, and `Infinity` means never. That clock counts
+   * whole milliseconds, so a timer for a fraction of one would fire again and again.
+   */
   private get nextMs(): number {
     const { dateDueMs, timeDueMs } = this
-    return dateDueMs === Infinity ? timeDueMs : Math.min(timeDueMs, dateDueMs, this.clock.nowMs + lookEveryMs)
+    const lookMs = dateDueMs === Infinity ? Infinity : this.clock.nowMs + lookEveryMs
+    return Math.ceil(Math.min(timeDueMs, dateDueMs, lookMs))
   }
 
   /** When a row is due by the date, unless the wall clock is set before then. A date needs no ticks on the way. */
