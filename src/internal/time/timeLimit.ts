@@ -25,6 +25,12 @@ export const graceMs = 10
 /** A task of `safely` has at least this long to end. A longer time would let more of them pile up. */
 const marginOf = (limitMs: number): number => Math.min(Math.max(limitMs / 2, 50), 250)
 
+/** Says whether the stop of a function is near, and whether its time has come. */
+interface Limit {
+  readonly isNear: () => boolean
+  readonly isOver: () => boolean
+}
+
 /** The function that is running under a limit: whether its stop is near, and the tasks that wait for its end. */
 let running: { readonly isNear: () => boolean; readonly tasks: Array<() => void> } | undefined
 
@@ -36,8 +42,14 @@ export const safely = (task: () => void): void => {
   else running.tasks.push(task)
 }
 
-/** Tells `safely` of an attempt that a real or a simulated limit may stop. It returns nothing if it was stopped. */
-export const underLimit = <A>(isNear: () => boolean, attempt: () => Option.Option<A>): Option.Option<A> => {
+/**
+ * Tells `safely` of an attempt that a real or a simulated limit may stop. It returns nothing if it was stopped. The tasks that have
+ * waited are part of its work, so it also counts as stopped if the time is over before they have all run.
+ */
+export const underLimit = <A>(
+  { isNear, isOver }: Limit,
+  attempt: () => Option.Option<A>,
+): Option.Option<A> => {
   const outer = running
   const tasks: Array<() => void> = []
   let result: Option.Option<A>
@@ -47,7 +59,11 @@ export const underLimit = <A>(isNear: () => boolean, attempt: () => Option.Optio
   } finally {
     running = outer
   }
-  if (Option.isSome(result)) tasks.forEach(safely)
+  if (Option.isNone(result)) return result
+  for (const task of tasks) {
+    if (isOver()) return Option.none()
+    safely(task)
+  }
   return result
 }
 
@@ -96,6 +112,8 @@ export const within = <A>(limitMs: number, run: () => A): Option.Option<A> => {
 
 /** Like `within`, but `heapGrowth` still counts from the start of the last function. */
 export const withinMore = <A>(limitMs: number, run: () => A): Option.Option<A> => {
-  const nearMs = performance.now() + limitMs - marginOf(limitMs)
-  return underLimit(() => performance.now() >= nearMs, () => attempt(limitMs, run))
+  const endMs = performance.now() + limitMs
+  const isNear = () => performance.now() >= endMs - marginOf(limitMs)
+  const isOver = () => performance.now() >= endMs + graceMs
+  return underLimit({ isNear, isOver }, () => attempt(limitMs, run))
 }

@@ -127,7 +127,7 @@ export class Processor {
   readonly within = <A>(limitMs: number, run: () => A): Option.Option<A> => {
     const outerMs = this.#deadlineMs
     const ownMs = this.nowMs + limitMs
-    return underLimit(() => this.#isStopped, () => {
+    return underLimit({ isNear: () => this.#isStopped, isOver: () => false }, () => {
       this.#deadlineMs = Math.min(outerMs, ownMs)
       try {
         const result = this.run(run)

@@ -70,6 +70,15 @@ describe("A task of `safely`", () => {
     expect(log).toEqual(["function", "task"])
   })
 
+  it("counts against the limit, also if it has waited", () => {
+    let count = 0
+    const result = within(40, () => {
+      for (let tasks = 0; tasks < 1000; tasks++) safely(() => (spin(1), count++))
+    })
+    expect(result).toEqual(Option.none())
+    expect(count).toBeLessThanOrEqual(40 + graceMs)
+  })
+
   it("is dropped with a function that is stopped", () => expect(logOf(1, forever)).not.toContain("task"))
 })
 
