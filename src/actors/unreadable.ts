@@ -78,7 +78,7 @@ export const describeAll = (receivers: Receivers, schemas: ProvidedByKey, system
     if (fault === undefined) continue
     const noun = entry.kind === "scheduled" ? "message" : entry.kind
     const to = noun !== "job"
-      ? `for ${entry.service}.${entry.procedure} would be stuck`
+      ? `for ${entry.service}.${entry.procedure} ${ownFault === undefined ? "may" : "would"} be stuck`
       : `of ${entry.procedure} ${ownFault === undefined ? 'would run, but be stuck in "onResult"' : "would be stuck"}`
     const group = found.get(noun + to) ?? { fault, noun, to, count: 0 }
     found.set(noun + to, group)
