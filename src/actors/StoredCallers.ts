@@ -8,11 +8,11 @@
  *
  * @module
  */
-import { Cause, Context, Exit, Option, Predicate, Record, Result, Schema, SchemaAST } from "effect"
+import { Cause, Context, Exit, Predicate, Record, Result, Schema, SchemaAST } from "effect"
 import { memoize } from "effect/Function"
 import { messageOf } from "../internal/messageOf.ts"
 import { schemaForJson, schemaForValue } from "../replicated/machine/callers/borrowed.ts"
-import { serviceIn, type Values } from "../replicated/machine/Provided.ts"
+import { markedBy, markOf, type Values } from "../replicated/machine/Provided.ts"
 import type { ProvidedByKey } from "../replicated/machine/Service.ts"
 import * as SchemaCodec from "../runtime/SchemaCodec.ts"
 
@@ -135,6 +135,13 @@ const parse = (text: string): ReadonlyArray<readonly [string, Schema.Json]> => {
 
 const keyIn = (stored: string): string => stored.startsWith(unread) ? stored.slice(unread.length) : stored
 
+/** The keys of the services that were provided as `undefined`, and may still be. */
+const undefinedIn = (schemas: ProvidedByKey, text: string): ReadonlyArray<string> =>
+  parse(text).flatMap(([stored]) => markedBy(keyIn(stored)) ?? []).filter((key) => {
+    const schema = schemas.get(key)
+    return schema !== undefined && codecOf(schema).admits(undefined)
+  })
+
 const isFields = (json: Schema.Json | undefined): json is Schema.JsonObject => Predicate.isObject(json)
 
 /** The object or array within a string, as `Schema.fromJsonString` writes it. */
@@ -168,19 +175,21 @@ export const encode = (schemas: ProvidedByKey, context: Context.Context<never>):
   const unknown = Context.getOrUndefined(context, Unknown)
   if (unknown !== undefined) values.push(...Object.entries(Record.mapKeys(unknown, (key) => unread + key)))
   for (const [key, schema] of schemas) {
-    const service = serviceIn(context, key, codecOf(schema))
-    if (Option.isSome(service)) values.push([key, encodeOne(key, schema, service.value)])
+    const value = Context.getOrUndefined(context, Context.Service<unknown>(key))
+    if (value === undefined) values.push(...markOf(context, key, codecOf(schema)))
+    else values.push([key, encodeOne(key, schema, value)])
   }
   return values.length === 0 ? undefined : JSON.stringify(Object.fromEntries(values))
 }
 
 /** The services for a handler, or an error message. */
 export const decode = (schemas: ProvidedByKey, text: string): Context.Context<never> | string => {
-  const services = new Map<string, unknown>()
+  const services = new Map<string, unknown>(undefinedIn(schemas, text).map((key) => [key, undefined]))
   const unknown = new Map<string, Schema.Json>()
   for (const [stored, json] of parse(text)) {
     const key = keyIn(stored)
-    const declared = schemas.get(key)
+    const declared = schemas.get(markedBy(key) ?? key)
+    if (declared !== undefined && markedBy(key) !== undefined) continue
     if (declared === undefined) {
       unknown.set(key, json)
       continue
@@ -205,9 +214,9 @@ export const faultIn = (
   text: string,
   mayNeed: (key: string) => boolean = () => false,
 ): string | undefined => {
-  const all = parse(text).filter(([key]) => key === keyIn(key) || schemas.has(keyIn(key)))
+  const all = parse(text).filter(([key]) => schemas.has(keyIn(key)) || (key === keyIn(key) && !markedBy(key)))
   const stored = new Map(all.map(([key, json]) => [keyIn(key), json]))
-  const added = schemas.keys().find((key) => !stored.has(key))
+  const [added] = lackedBy(schemas, text)
   for (const [key, json] of stored) {
     const schema = schemas.get(key)
     if (schema === undefined && added !== undefined) {
@@ -222,6 +231,6 @@ export const faultIn = (
 
 /** The keys of the services that a stored caller lacks. */
 export const lackedBy = (schemas: ProvidedByKey, text: string): ReadonlyArray<string> => {
-  const stored = new Set(parse(text).map(([key]) => keyIn(key)))
+  const stored = new Set([...parse(text).map(([key]) => keyIn(key)), ...undefinedIn(schemas, text)])
   return schemas.keys().filter((key) => !stored.has(key)).toArray()
 }

@@ -3,14 +3,14 @@
  *
  * @module
  */
-import { Context, Effect, Option, Record, Schema } from "effect"
+import { type Context, Effect, Option, Record, Schema } from "effect"
 import { violated } from "../internal/invariant.ts"
 import { messageOf } from "../internal/messageOf.ts"
 import type { ActorKey, ActorKeys } from "../model/ActorKey.ts"
 import { contains, type Range } from "../model/Partition.ts"
 import * as Storable from "../model/storable/Storable.ts"
 import * as Table from "../model/Table.ts"
-import { Provided } from "../replicated/machine/Provided.ts"
+import { Provided, withoutMarks } from "../replicated/machine/Provided.ts"
 import type { ProvidedByKey } from "../replicated/machine/Service.ts"
 import type { Any, Call } from "../replicated/ReplicatedService.ts"
 import * as SchemaCodec from "../runtime/SchemaCodec.ts"
@@ -163,10 +163,7 @@ export class Type {
   /** The caller that an entry keeps, as JSON. `hasMiddleware` says whether the entry's procedure has any. */
   encodeCaller(context: Context.Context<never>, hasMiddleware: boolean, call: Call): string | undefined {
     if (!isReplayed(call)) return StoredCallers.encode(schemasOf(call), context) ?? (hasMiddleware ? "{}" : undefined)
-    if (!hasMiddleware) return undefined
-    // A replayed call keeps its outcome: under its rules, a service that is `undefined` was not stored.
-    const isDefined = (key: string) => Context.getOrUndefined(context, Context.Service<unknown>(key)) !== undefined
-    return JSON.stringify(Record.filter(this.provided.encode(context), (_, key) => isDefined(key)))
+    return hasMiddleware ? JSON.stringify(withoutMarks(this.provided.encode(context))) : undefined
   }
 
   /** The services of a stored caller, or an error message. */

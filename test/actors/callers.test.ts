@@ -134,6 +134,14 @@ it("an older version passes on the fields and the services that it does not know
   expect(JSON.parse(passedOn(JSON.stringify(stored), older, older, newer))).toEqual(stored)
 })
 
+it("a version passes on that a service was undefined, whether it knows that service or not", () => {
+  const schemas = new Map([["Visitor", Schema.UndefinedOr(Named)]])
+  const stored = StoredCallers.encode(schemas, Context.make(Visitor, undefined))!
+  expect(passedOn(stored, {}, Object.fromEntries(schemas))).toBe(stored)
+  expect(StoredCallers.lackedBy(schemas, stored)).toEqual([])
+  expect(StoredCallers.lackedBy(new Map([["Visitor", Named]]), stored)).toEqual(["Visitor"])
+})
+
 it("an older version passes on the fields that it does not know within a JSON string", () => {
   const stored = JSON.stringify({ Caller: JSON.stringify({ name: "ann", role: "admin" }) })
   expect(passedOn(stored, { Caller: Schema.fromJsonString(Named) })).toBe(stored)

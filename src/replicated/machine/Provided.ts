@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Cause, Context, Exit, Option, Schema } from "effect"
+import { Cause, Context, Exit, Option, Record, Schema } from "effect"
 import type * as Rpc from "effect/rpc/Rpc"
 import type * as RpcMiddleware from "effect/rpc/RpcMiddleware"
 import { messageOf } from "../../internal/messageOf.ts"
@@ -35,6 +35,32 @@ export type Values = typeof Values.Type
 
 type AnySchema = Schema.Codec<unknown, unknown>
 
+/**
+ * JSON has no `undefined`, so such a service is stored as a mark: this word before its key. Older versions of Synod left it out, and
+ * they ignore the mark.
+ */
+const undefinedMark = "undefined "
+
+type Admitting = Pick<SchemaCodec.JsonCodec<unknown>, "admits">
+
+/** The mark for a service that a context provides as `undefined`, if its Schema allows that. */
+export const markOf = (
+  context: Context.Context<never>,
+  key: string,
+  { admits }: Admitting,
+): ReadonlyArray<readonly [string, Schema.Json]> =>
+  Option.isSome(Context.getOption(context, Context.Service<unknown>(key))) && admits(undefined)
+    ? [[undefinedMark + key, null]]
+    : []
+
+/** The key of the service that a mark stands for; `undefined` if it is no mark. */
+export const markedBy = (name: string): string | undefined =>
+  name.startsWith(undefinedMark) ? name.slice(undefinedMark.length) : undefined
+
+/** Who a caller is. Marks do not count, so every version of Synod finds the same answer for a key. */
+export const withoutMarks = (values: Values): Values =>
+  Object.keys(values).some(markedBy) ? Record.filter(values, (_, name) => markedBy(name) === undefined) : values
+
 const hasSecret = (schema: AnySchema): boolean =>
   reachableFrom(schema.ast).some(({ annotations }) => annotations?.["expected"] === "Redacted")
 
@@ -57,17 +83,6 @@ export const formOf = (schemas: object, refuse: (problem: string) => Error): For
     ...unshaped !== "" && { unshaped },
   }
 }
-
-/** What a context provides under a key. `undefined` counts as a value only if the Schema allows it. */
-export const serviceIn = (
-  context: Context.Context<never>,
-  key: string,
-  codec: SchemaCodec.JsonCodec<unknown>,
-): Option.Option<unknown> =>
-  Option.filter(
-    Context.getOption(context, Context.Service<unknown>(key)),
-    (service) => service !== undefined || codec.admits(service),
-  )
 
 /** Converts the provided services of one service. */
 export class Provided {
@@ -107,9 +122,10 @@ export class Provided {
   encode(context: Context.Context<never>): Values {
     const values: Array<readonly [string, Schema.Json]> = []
     for (const [key, codec] of this.codecs) {
-      const service = serviceIn(context, key, codec)
+      const service = Context.getOrUndefined(context, Context.Service<unknown>(key))
       try {
-        if (Option.isSome(service)) values.push([key, codec.encode(service.value)])
+        if (service === undefined) values.push(...markOf(context, key, codec))
+        else values.push([key, codec.encode(service)])
       } catch (cause) {
         throw new Error(`the provided service "${key}" does not match its Schema: ${messageOf(cause)}`)
       }
@@ -121,6 +137,8 @@ export class Provided {
   decode(values: Values): Context.Context<never> | string {
     const services = new Map<string, unknown>()
     for (const [key, value] of Object.entries(values)) {
+      const marked = markedBy(key)
+      if (marked !== undefined && this.codecs.get(marked)?.admits(undefined)) services.set(marked, undefined)
       const decoded = this.codecs.get(key)?.decode(value)
       if (decoded === undefined) continue
       if (Exit.isFailure(decoded)) {

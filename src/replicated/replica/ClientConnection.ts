@@ -18,7 +18,7 @@ import { recognise } from "../machine/callers/repeats.ts"
 import * as ClusterVersion from "../machine/ClusterVersion.ts"
 import { mustNotWait } from "../machine/MachineState.ts"
 import { inPlace, refusalFor } from "../machine/Obstacle.ts"
-import type * as Provided from "../machine/Provided.ts"
+import * as Provided from "../machine/Provided.ts"
 import type { Fullness } from "../machine/Service.ts"
 import { nonceOfConnection } from "../machine/transactions/Room.ts"
 import { nonceOf } from "../wire/calls.ts"
@@ -466,6 +466,8 @@ const guardedEntryOf = (
   if (why !== undefined) {
     return { _tag: "Unavailable", why, ...rules.areUnknown(ClusterVersion.withCallers) && { isFinal: true } }
   }
-  const guarded = withCaller(entry, keys, provided, service.provided, commonServices.atOlderMembers(service.name))
+  // In a log of commands, older replicas would ignore a mark, and come to another outcome.
+  const logged = machine.isStored || provided === undefined ? provided : Provided.withoutMarks(provided)
+  const guarded = withCaller(entry, keys, logged, service.provided, commonServices.atOlderMembers(service.name))
   return machine.isStored ? guarded : recognise(machine, guarded)
 }

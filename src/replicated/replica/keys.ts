@@ -12,7 +12,7 @@ import * as Shape from "../machine/callers/Shape.ts"
 import * as Catalogs from "../machine/catalog.ts"
 import { digestOf, digestsOf, type Key } from "../machine/IdempotencyCache.ts"
 import { maxIdempotencyKeyLength } from "../machine/limits.ts"
-import type { Provided, Values } from "../machine/Provided.ts"
+import { type Provided, type Values, withoutMarks } from "../machine/Provided.ts"
 import { ownerWith } from "../machine/Sessions.ts"
 import type * as messages from "../wire/messages.ts"
 import type { ServiceVersion } from "../wire/Status.ts"
@@ -86,9 +86,10 @@ export const withCaller = (
   { form, formText }: Provided,
   older: OlderVersions,
 ): Call => {
-  const values = provided ?? {}
+  const values = withoutMarks(provided ?? {})
   const atOlderMembers = Arr.dedupe(older.map((version) => asSeenBy(version, values)))
-  const owner = provided && ownerFor(entry, { values, form }, atOlderMembers)
+  const unmarked = provided === undefined || provided === values ? undefined : ownerWith(entry, values)
+  const owner = provided && (ownerFor(entry, { values, form }, atOlderMembers) ?? unmarked)
   const guarded = { ...entry, ...provided && { provided }, ...owner !== undefined && { owner } }
   if (chosen === undefined) return guarded
   const id = Form.idIn(values, form.id) ?? values

@@ -1,5 +1,5 @@
 /** Whose a key or a kept answer is, when versions of a service describe their callers with other fields. */
-import { Schema } from "effect"
+import { Context, Schema } from "effect"
 import { describe, expect, it } from "vitest"
 import { callerId } from "../../../src/mod.ts"
 import { SeededRandom } from "../../../src/replicated/machine/EntryContext.ts"
@@ -302,4 +302,20 @@ it.each<readonly [string, Version, Version]>([
   expect(wallet.charge(was("ann"))).toBe(1)
   wallet.deploy(after)
   expect([wallet.charge(is("ann")), wallet.charge(is("bob"))]).toEqual(["CallerChanged", 2])
+})
+
+it("a service that is provided as undefined does not change whose a key or a kept answer is", () => {
+  const schemas = { Tenant: Text, Caller: Schema.UndefinedOr(Text) }
+  const context = Context.makeUnsafe<never>(new Map([["Tenant", "acme"], ["Caller", undefined]]))
+  const visitor = compile(versionWith(schemas)).provided.encode(context)
+  const [upgraded, rolledBack] = [new Wallet(schemas), new Wallet(schemas)]
+  expect([upgraded.chargeAsBefore({ Tenant: "acme" }), upgraded.charge(visitor)]).toEqual([1, 1])
+  expect(rolledBack.charge(visitor)).toBe(1)
+  expect(rolledBack.asBefore.hasKey({ Tenant: "acme" })).toBe(true)
+})
+
+it.each([Schema.Unknown, Schema.NullishOr(Text)])("undefined stays undefined, whatever its JSON would be", (schema) => {
+  const { provided } = compile(versionWith({ Caller: schema }))
+  const decoded = provided.decode(provided.encode(Context.makeUnsafe<never>(new Map([["Caller", undefined]]))))
+  expect(Context.getUnsafe(decoded as Context.Context<never>, Context.Service("Caller"))).toBeUndefined()
 })

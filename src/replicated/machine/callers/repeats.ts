@@ -12,6 +12,7 @@ import { type Answer, type Call, naming } from "../Batch.ts"
 import type { IdempotencyCache, Key } from "../IdempotencyCache.ts"
 import { maxComparedCallers } from "../limits.ts"
 import type { MachineState } from "../MachineState.ts"
+import { withoutMarks } from "../Provided.ts"
 import { callerIn, ownerOf } from "../Sessions.ts"
 import { StoredState } from "../StoredState.ts"
 import * as Form from "./Form.ts"
@@ -111,7 +112,7 @@ const withEarlierOwner = ({ services }: Machine, call: Call, owner: string | und
   const form = services.get(call.service)?.service.provided.form
   if (owner === undefined || owner === ownerOf(call) || form === undefined) return call
   const earlier = callerIn(owner, call)
-  const values: Schema.JsonObject = call.provided ?? {}
+  const values = withoutMarks(call.provided ?? {})
   const isSame = earlier !== undefined && Form.compare(earlier, { values, form }) === "same"
   return isSame ? { ...call, provided: earlier.values, owner } : call
 }
