@@ -281,7 +281,11 @@ export class TableCodec implements Codec {
       for (const name of this.placement.differences(row, position)) found.add(name)
     }
     let isLate: IsOver | undefined
-    const isOver = () => left === 0 || sampling.isOver || isLate?.() === true
+    const isOver = () => {
+      // Thousands of changed rows may follow, and none of them should read the clock.
+      if (left > 0 && isLate?.() === true) left = 0
+      return left === 0 || sampling.isOver
+    }
     const look = (key: Key, row: Row | undefined) => {
       if (row === undefined || isOver()) return
       left--
