@@ -67,7 +67,7 @@ interface Dependencies extends Pick<Core, "machine" | "timers" | "turns" | "seed
 /** A query to run. */
 export interface Job {
   readonly runnable: Runnable
-  query: Query
+  readonly query: Query
   readonly awaited?: ReadonlyArray<Lock> | undefined
 }
 
@@ -253,7 +253,6 @@ export class Queries {
   /** Readies a query for its next try. Gives a reading if it has delayed its stop for too long to get one. */
   private afterStop(job: Job, limitMs: number, elapsedMs: number): Reading | undefined {
     this.with.turns.crashes.end("stopped")
-    job.query = decodedAgain(job.query)
     const defect = this.with.lateStops.judge({ runnable: job.runnable, limitMs, elapsedMs })
     if (defect === undefined) return undefined
     this.with.longReads.ended(job.runnable, elapsedMs)
@@ -326,7 +325,7 @@ export class Queries {
     const defect = this.with.turns.overruns.defectOf(query, nameOf)
     if (defect !== undefined) return stoppedBy(defect, query)
     const { machine, momentOf, seed } = this.with
-    const { accepted: { located, payload }, provided, request } = query
+    const { accepted: { located }, provided, request } = query
     const refusal = machine.ownership?.obstacleTo(located.service.service, located.procedure, request)
     if (refusal !== undefined) return refused(refusal)
     const speculation = awaited !== undefined && machine.mayMeetLocks(located.service)
@@ -336,7 +335,7 @@ export class Queries {
     const exit = machine.query(
       located,
       request.procedure,
-      payload,
+      takePayload(query),
       seed(),
       provided,
       momentOf(located.service),
@@ -369,10 +368,13 @@ export class Queries {
   }
 }
 
-/** A handler may have changed its payload before it was stopped. */
-const decodedAgain = (query: Query): Query => {
-  const decoded = query.accepted.located.procedure.payload.decode(query.request.payload)
-  return Exit.isSuccess(decoded) ? { ...query, accepted: { ...query.accepted, payload: decoded.value } } : query
+/** The payload for the next run of a query. A handler may change it, so only the first run gets the one that was checked. */
+const takePayload = ({ accepted, request }: Query): unknown => {
+  const { isTaken, located, payload } = accepted
+  accepted.isTaken = true
+  if (isTaken !== true) return payload
+  const decoded = located.procedure.payload.decode(request.payload)
+  return Exit.isSuccess(decoded) ? decoded.value : payload
 }
 
 const nameOf = ({ request: { payload, procedure, service } }: Query): string =>

@@ -24,6 +24,8 @@ export interface Accepted {
   readonly problem?: never
   readonly located: Located
   readonly payload: unknown
+  /** Whether the handler of a query has had that very value. */
+  isTaken?: boolean
   readonly json: Schema.Json
   /**
    * The forms by which an idempotency key recognises it: as it was sent, and with what its Schema fills in. A log of
