@@ -14,6 +14,7 @@ import { propsOf } from "../replicated/machine/annotations.ts"
 import { type Call, reenter } from "../replicated/ReplicatedService.ts"
 import * as SchemaCodec from "../runtime/SchemaCodec.ts"
 import { freshId } from "../services/Leases.ts"
+import * as Copies from "./Copies.ts"
 import type { Address, Delivering, Enqueued, Message, Running } from "./Current.ts"
 import * as Deletions from "./deletion/Deletions.ts"
 import { checkLayout } from "./deletion/guards.ts"
@@ -26,7 +27,7 @@ import { nowOf } from "./Now.ts"
 import * as Outbox from "./Outbox.ts"
 import { isReplayed, lackOfRoom } from "./replayed.ts"
 import { Room } from "./Room.ts"
-import { type Change, ownTable, type SharedTable } from "./tables.ts"
+import { type Change, ownTable, type SharedTable, type StoredRow, type Wrapping } from "./tables.ts"
 import { type Dates, datesOf } from "./timing.ts"
 import { rowKeyOf, type State, tableIn, type Type, withSystem, withTable } from "./Type.ts"
 import type { Own } from "./types.ts"
@@ -48,6 +49,11 @@ const encode = ({ key, payload, rpc, to }: Message): Effect.Effect<Schema.Json> 
     },
   })
 
+/** Names a row among the copies of a run. */
+const nameOfRow = (table: string, change: Change): string => JSON.stringify([table, change.key()])
+
+const nameOfState = "state"
+
 /** A run of a handler. */
 export class Turn implements Running {
   readonly _tag = "Turn"
@@ -61,6 +67,7 @@ export class Turn implements Running {
   private readonly isReadOnly: boolean
   private knownAddress: Address | undefined
   private hasDeleted = false
+  private copies: Copies.Copies | undefined
 
   constructor(type: Type, state: State, key: ActorKey, call: Call, isReadOnly: boolean, outer?: Running | Delivering) {
     this.type = type
@@ -96,10 +103,17 @@ export class Turn implements Running {
           actor: key,
           parts: contract.keys.partsOf(key),
           read: () => this.newRowsOf(name) ?? open(tableIn(this.state, name)),
+          lend: (row, setting) => this.lendRow(name, table, row, setting),
           check: (change) => void this.changed(name, change, this.newRowsOf(name)),
           write: (change) => this.writeTable(name, change),
         })),
     }
+  }
+
+  /** Ends a run that has succeeded, and returns the state of the service. */
+  end(): State {
+    if (!this.isReadOnly) this.copies?.writeChanged()
+    return this.state
   }
 
   private get date(): Effect.Effect<number> {
@@ -110,13 +124,30 @@ export class Turn implements Running {
   // The actor's own data.
 
   private read(): unknown {
+    const { initial, states } = this.type
     const row = Table.get(this.state.actors, this.rowKey)
-    return Option.isSome(row) ? this.type.states.unwrap(row.value) : this.type.initial
+    const copies = this.copiesFor(states)
+    if (copies === undefined) return Option.isSome(row) ? states.unwrap(row.value) : initial
+    const original = Option.getOrElse(row, () => Object.freeze(states.wrap(this.key, initial)))
+    return states.unwrap(copies.of(nameOfState, original, states, (copy) => this.write(states.unwrap(copy))))
+  }
+
+  private lendRow(table: string, wrapping: Wrapping, row: StoredRow, setting: (row: StoredRow) => Change): StoredRow {
+    // A query decodes its own rows.
+    const copies = this.isReadOnly && this.caller === undefined ? undefined : this.copiesFor(wrapping)
+    if (copies === undefined) return row
+    return copies.of(nameOfRow(table, setting(row)), row, wrapping, (copy) => this.writeTable(table, setting(copy)))
+  }
+
+  private copiesFor(wrapping: Wrapping): Copies.Copies | undefined {
+    if (!Copies.areNeededFor(wrapping) || isReplayed(this.info)) return undefined
+    return this.copies ??= new Copies.Copies()
   }
 
   private write(state: unknown): unknown {
     this.checkWrite()
     this.state = withTable(this.state, "actors", Table.set(this.state.actors, this.type.states.wrap(this.key, state)))
+    this.copies?.forget(nameOfState)
     return state
   }
 
@@ -129,6 +160,7 @@ export class Turn implements Running {
     const newRows = this.newRowsOf(name)
     const changed = this.changed(name, change, newRows)
     if (changed === tableIn(this.state, name)) return
+    this.copies?.forget(nameOfRow(name, change))
     this.create()
     this.state = withTable(this.state, name, changed)
     if (newRows !== undefined) this.mark(name, change.key(), Table.has(changed, change.key()))
@@ -137,7 +169,7 @@ export class Turn implements Running {
   /** Prepares for a new row or timer. */
   private create(): void {
     if (isReplayed(this.info)) this.checkNotDeleted()
-    if (!Table.has(this.state.actors, this.rowKey)) this.write(this.type.initial)
+    if (!Table.has(this.state.actors, this.rowKey)) this.write(this.read())
   }
 
   private checkWrite(): void {
@@ -161,6 +193,7 @@ export class Turn implements Running {
     const without = withTable(this.state, "actors", Table.remove(this.state.actors, this.rowKey))
     this.state = beginPurge(this.type, without, this.key, nowMs, this.info)
     this.hasDeleted = true
+    this.copies = undefined
   }
 
   private get deletion(): Deletions.Deletion | undefined {

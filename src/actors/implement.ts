@@ -74,7 +74,7 @@ const handlerOf = (type: Type, handle: Handle, rpc: Rpc.Any) => {
       const body = Effect.gen(() => programOf(handle(payload, turn.self)))
       return Effect.map(Effect.provideService(body, Current, turn), (result) => {
         if (takesAnything && Effect.isEffect(result) && !Exit.isExit(result)) throw new Error(notRun)
-        return [turn.state, result]
+        return [turn.end(), result]
       })
     })
 }

@@ -161,6 +161,8 @@ export interface Access {
   readonly actor: ActorKey
   readonly parts: Parts
   readonly read: () => Readable
+  /** Gives a row to the handler. `setting` makes the change that would write it. */
+  readonly lend: (row: StoredRow, setting: (row: StoredRow) => Change) => StoredRow
   /** Throws what the change would throw, but does not make it. */
   readonly check: (change: Change) => void
   readonly write: (change: Change) => void
@@ -171,13 +173,13 @@ const queryForms = { ...rangeForms, limit: "number", until: "any" } as const
 /** The table of one actor, as its handlers see it. */
 export const ownTable = (
   { keyOf, unwrap, wrap }: Shared,
-  { actor, check, parts, read, write }: Access,
+  { actor, check, lend, parts, read, write }: Access,
 ): OwnTable<unknown, Key, Table.Indexes> => {
   const reading = <A>(use: (table: Readable) => A) => Effect.sync(() => use(read()))
   const writing = (key: Key, apply: Change["apply"]) =>
     Effect.sync(() => write({ key: () => within(parts, key), apply }))
   // The table has no other rows.
-  const ownRow = (stored: unknown) => unwrap(stored as StoredRow)
+  const ownRow = (stored: unknown) => unwrap(lend(stored as StoredRow, (row) => setting(unwrap(row))))
   const found = (stored: unknown) => Option.map(Option.fromUndefinedOr(stored), ownRow)
   const range = (query: AnyRange = {}) => {
     checkOptions<object>("a range of an actor's table", query, queryForms, "all")
@@ -214,7 +216,7 @@ export const ownTable = (
         return Effect.fail(new Table.DuplicateKey({ index, key: index === null ? keyOf(row) : own(parts, key) }))
       }),
     modify: (key, f) =>
-      writing(key, (table) => Table.modify(table, within(parts, key), (row) => wrap(actor, f(unwrap(row))))),
+      writing(key, (table) => Table.modify(table, within(parts, key), (row) => wrap(actor, f(ownRow(row))))),
     remove: (key) => writing(key, (table) => Table.remove(table, within(parts, key))),
   }
 }

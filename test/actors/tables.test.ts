@@ -77,7 +77,14 @@ const compare = Effect.fnUntraced(function* (kind: string, primary: (row: Row) =
       const mark = Deletions.markOf(deletion(), "rows", change.key())
       marks = Deletions.withMark(marks, mark, Table.has(stored, change.key()))
     }
-    return { actor, parts: keys.partsOf(actor), read: () => newRows() ?? open(stored), check, write }
+    return {
+      actor,
+      parts: keys.partsOf(actor),
+      read: () => newRows() ?? open(stored),
+      lend: (row) => row,
+      check,
+      write,
+    }
   }
   const empty = Schema.decodeUnknownSync(Own)([]) as Plain
   const all = actors.map((actor) => ({ actor, plain: empty, own: ownTable(shared, accessOf(actor)) }))
