@@ -1,78 +1,94 @@
 /**
- * Byte arrays and instances of a user's classes cannot be frozen. So a run gets its own copy of each such part that it reads.
+ * Gives a run its own copies of the parts that it could change in place.
+ *
+ * Usually those are the parts that cannot be frozen, such as byte arrays. A handler that has tried to change a frozen part runs
+ * again, and then gets copies of whole rows. Either way, only what it reads is copied, so other actors add no work and no lock.
  *
  * What it changes in a copy is written when it succeeds, and checked like any other write. A run that fails has changed nothing,
  * and no change reaches another actor through the initial state that they share.
  *
  * @module
  */
-import { Result, Schema, SchemaAST } from "effect"
-import { memoize } from "effect/Function"
+import { Cause, Exit, Result, Schema, SchemaAST } from "effect"
+import { identity, memoize } from "effect/Function"
+import { once } from "../internal/memoize.ts"
 import * as Storable from "../model/storable/Storable.ts"
-import { definitionOf } from "../model/table/Definition.ts"
 import { isMutable } from "../replicated/machine/codec/Codecs.ts"
-import { reachableFrom } from "../replicated/machine/schemaParts.ts"
 import * as SchemaCodec from "../runtime/SchemaCodec.ts"
 import type { StoredRow, Wrapping } from "./tables.ts"
 
-/** A field of a row that may be changed in place. */
+/** The copy of a value, and whether it has changed since. */
+interface Copy<A> {
+  readonly value: A
+  readonly isChanged: () => boolean
+}
+
+/** A field of a row, and how to copy it. */
 interface Field {
   readonly name: string
-  readonly copy: (value: unknown) => unknown
-  readonly areEqual: (copy: unknown, original: unknown) => boolean
+  readonly copy: (value: unknown) => Copy<unknown>
 }
 
-const isBytes = (value: unknown): value is Uint8Array => value instanceof Uint8Array
+/** It spares the most common case the way through base64. */
+const copyBytes = (bytes: Uint8Array): Copy<Uint8Array> => {
+  const [before, value] = [new Uint8Array(bytes), new Uint8Array(bytes)]
+  return { value, isChanged: () => value.some((byte, at) => byte !== before[at]) }
+}
 
-const fieldOf = ({ name, type }: SchemaAST.PropertySignature): Field => {
+const fieldOf = ({ name, type }: SchemaAST.PropertySignature, form: "frozen" | "thawed"): Field => {
   const schema = Schema.make<Schema.Codec<unknown, unknown>>(type)
   const codec = SchemaCodec.make(schema)
-  const validateAndFreeze = Storable.make(schema, { bareRecords: true })
+  const finish = once(() =>
+    form === "frozen" ? Storable.make(schema, { bareRecords: true, isDecoded: true }) : identity<unknown>
+  )
   const textOf = (value: unknown) => Result.getOrUndefined(Result.try(() => JSON.stringify(codec.encode(value))))
-  return {
-    name: String(name),
-    copy: (value) =>
-      isBytes(value) ? Uint8Array.prototype.slice.call(value) : validateAndFreeze(SchemaCodec.copy(codec, value)),
-    areEqual: (copy, original) =>
-      isBytes(copy) && isBytes(original)
-        ? copy.every((byte, at) => byte === original[at])
-        : textOf(copy) === textOf(original),
+  const copy = (original: unknown): Copy<unknown> => {
+    if (original instanceof Uint8Array) return copyBytes(original)
+    const text = textOf(original)
+    // Only this run can have written such a value, and it may still repair it.
+    if (text === undefined) return { value: original, isChanged: () => false }
+    const decoded = codec.decode(JSON.parse(text))
+    if (Exit.isFailure(decoded)) throw Cause.squash(decoded.cause)
+    const value = finish()(decoded.value)
+    return { value, isChanged: () => textOf(value) !== text }
   }
+  return { name: String(name), copy }
 }
 
-/** A table within a row may be large, so it is never copied. */
-const hasTable = (type: SchemaAST.AST): boolean => reachableFrom(type).some((part) => definitionOf(part) !== undefined)
+const propertiesOf = ({ schema: { ast } }: Wrapping): ReadonlyArray<SchemaAST.PropertySignature> =>
+  SchemaAST.isObjects(ast) ? ast.propertySignatures.filter(({ name }) => name !== "actor") : []
 
-const fieldsOf = memoize(({ schema: { ast } }: Wrapping): ReadonlyArray<Field> =>
-  (SchemaAST.isObjects(ast) ? ast.propertySignatures : [])
-    .filter(({ type }) => isMutable(type) && !hasTable(type))
-    .map(fieldOf)
+const mutableFieldsOf = memoize((wrapping: Wrapping): ReadonlyArray<Field> =>
+  propertiesOf(wrapping).filter(({ type }) => isMutable(type)).map((property) => fieldOf(property, "frozen"))
 )
 
-/** Whether the rows of this form have any part that a run must copy. */
-export const areNeededFor = (wrapping: Wrapping): boolean => fieldsOf(wrapping).length > 0
+const allFieldsOf = memoize((wrapping: Wrapping): ReadonlyArray<Field> =>
+  propertiesOf(wrapping).map((property) => fieldOf(property, "thawed"))
+)
 
-interface Copy {
-  readonly row: StoredRow
-  readonly isChanged: () => boolean
-  readonly write: (row: StoredRow) => void
-}
+/** Whether the rows of this form have a part that cannot be frozen. */
+export const hasMutableParts = (wrapping: Wrapping): boolean => mutableFieldsOf(wrapping).length > 0
+
+type Write = (row: StoredRow) => void
 
 /** The copies of one run. Each has a name for its row. */
 export class Copies {
-  private readonly all = new Map<string, Copy>()
+  private readonly all = new Map<string, Copy<StoredRow> & { readonly write: Write }>()
+  private readonly fieldsOf: (wrapping: Wrapping) => ReadonlyArray<Field>
 
-  /** The copy of a row. One that is not frozen belongs to this run already. */
-  of(name: string, original: StoredRow, wrapping: Wrapping, write: Copy["write"]): StoredRow {
+  constructor(parts: "mutable" | "all") {
+    this.fieldsOf = parts === "all" ? allFieldsOf : mutableFieldsOf
+  }
+
+  /** The copy of a row. */
+  of(name: string, original: StoredRow, wrapping: Wrapping, write: Write): StoredRow {
     const known = this.all.get(name)
-    if (known !== undefined) return known.row
-    if (!Object.isFrozen(original)) return original
-    const fields = fieldsOf(wrapping).filter(({ name }) => original[name] !== undefined)
-    const parts = Object.fromEntries(fields.map(({ copy, name }) => [name, copy(original[name])]))
-    const row = { ...original, ...parts }
-    const isChanged = () => fields.some(({ areEqual, name }) => !areEqual(row[name], original[name]))
-    this.all.set(name, { row, isChanged, write })
-    return row
+    if (known !== undefined) return known.value
+    const parts = this.fieldsOf(wrapping).filter(({ name }) => original[name] !== undefined)
+      .map(({ copy, name }) => ({ name, ...copy(original[name]) }))
+    const value = { ...original, ...Object.fromEntries(parts.map(({ name, value }) => [name, value])) }
+    this.all.set(name, { value, isChanged: () => parts.some(({ isChanged }) => isChanged()), write })
+    return value
   }
 
   /** Call it when the run has replaced or removed a row. */
@@ -82,6 +98,6 @@ export class Copies {
 
   /** Writes the copies that have changed. */
   writeChanged(): void {
-    for (const { isChanged, row, write } of [...this.all.values()]) if (isChanged()) write(row)
+    for (const { isChanged, value, write } of [...this.all.values()]) if (isChanged()) write(value)
   }
 }

@@ -14,7 +14,7 @@ import { propsOf } from "../replicated/machine/annotations.ts"
 import { type Call, reenter } from "../replicated/ReplicatedService.ts"
 import * as SchemaCodec from "../runtime/SchemaCodec.ts"
 import { freshId } from "../services/Leases.ts"
-import * as Copies from "./Copies.ts"
+import { Copies, hasMutableParts } from "./Copies.ts"
 import type { Address, Delivering, Enqueued, Message, Running } from "./Current.ts"
 import * as Deletions from "./deletion/Deletions.ts"
 import { checkLayout } from "./deletion/guards.ts"
@@ -67,7 +67,7 @@ export class Turn implements Running {
   private readonly isReadOnly: boolean
   private knownAddress: Address | undefined
   private hasDeleted = false
-  private copies: Copies.Copies | undefined
+  private copies: Copies | undefined
 
   constructor(type: Type, state: State, key: ActorKey, call: Call, isReadOnly: boolean, outer?: Running | Delivering) {
     this.type = type
@@ -112,7 +112,7 @@ export class Turn implements Running {
 
   /** Ends a run that has succeeded, and returns the state of the service. */
   end(): State {
-    if (!this.isReadOnly) this.copies?.writeChanged()
+    this.writeCopies()
     return this.state
   }
 
@@ -128,20 +128,24 @@ export class Turn implements Running {
     const row = Table.get(this.state.actors, this.rowKey)
     const copies = this.copiesFor(states)
     if (copies === undefined) return Option.isSome(row) ? states.unwrap(row.value) : initial
-    const original = Option.getOrElse(row, () => Object.freeze(states.wrap(this.key, initial)))
+    const original = Option.getOrElse(row, () => states.wrap(this.key, initial))
     return states.unwrap(copies.of(nameOfState, original, states, (copy) => this.write(states.unwrap(copy))))
   }
 
   private lendRow(table: string, wrapping: Wrapping, row: StoredRow, setting: (row: StoredRow) => Change): StoredRow {
-    // A query decodes its own rows.
-    const copies = this.isReadOnly && this.caller === undefined ? undefined : this.copiesFor(wrapping)
+    const copies = this.copiesFor(wrapping)
     if (copies === undefined) return row
     return copies.of(nameOfRow(table, setting(row)), row, wrapping, (copy) => this.writeTable(table, setting(copy)))
   }
 
-  private copiesFor(wrapping: Wrapping): Copies.Copies | undefined {
-    if (!Copies.areNeededFor(wrapping) || isReplayed(this.info)) return undefined
-    return this.copies ??= new Copies.Copies()
+  private copiesFor(wrapping: Wrapping): Copies | undefined {
+    if (this.info.mustThaw === true) return this.copies ??= new Copies("all")
+    if (!hasMutableParts(wrapping) || isReplayed(this.info)) return undefined
+    return this.copies ??= new Copies("mutable")
+  }
+
+  private writeCopies(): void {
+    if (!this.isReadOnly) this.copies?.writeChanged()
   }
 
   private write(state: unknown): unknown {
@@ -244,6 +248,7 @@ export class Turn implements Running {
     if (depth > limits.maxDepth) {
       throw new Error(`direct calls nest deeper than ${limits.maxDepth}; send a message instead`)
     }
+    this.writeCopies()
     return Effect.flatMap(reenter(this.state, call), ([state, exit]) => {
       this.state = state
       return exit

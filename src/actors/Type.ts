@@ -10,6 +10,7 @@ import type { ActorKey, ActorKeys } from "../model/ActorKey.ts"
 import { contains, type Range } from "../model/Partition.ts"
 import * as Storable from "../model/storable/Storable.ts"
 import * as Table from "../model/Table.ts"
+import { isMutable } from "../replicated/machine/codec/Codecs.ts"
 import { Provided, withoutMarks } from "../replicated/machine/Provided.ts"
 import type { ProvidedByKey } from "../replicated/machine/Service.ts"
 import type { Any, Call } from "../replicated/ReplicatedService.ts"
@@ -179,10 +180,12 @@ const schemasOf = ({ providedSchemas }: Call): ProvidedByKey =>
 export const tableIn = (state: State, name: string): SharedTable =>
   state[name] ?? violated(`the state has no table "${name}"`)
 
-/** All actors that do not exist share it, so it is frozen. */
+/** All actors that do not exist share it. So it is frozen, and shares no byte array with the program's own value. */
 const initialOf = (schema: Schema.Codec<unknown, unknown>, initial: unknown, refuse: (problem: string) => Error) => {
   try {
-    return Storable.make(schema, { bareRecords: true })(initial)
+    const validateAndFreeze = Storable.make(schema, { bareRecords: true })
+    const frozen = validateAndFreeze(initial)
+    return isMutable(schema.ast) ? validateAndFreeze(SchemaCodec.copy(SchemaCodec.make(schema), frozen)) : frozen
   } catch (error) {
     throw refuse(`its option "initial" does not match its "state": ${messageOf(error)}`)
   }

@@ -1,8 +1,10 @@
 /** Byte arrays and instances of a user's classes cannot be frozen. A change to one still belongs to its run, and to its actor. */
-import { expect } from "@effect/vitest"
+import { expect, it } from "@effect/vitest"
 import { Effect, Exit, Option, Schema, SchemaTransformation, Stream } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { Actor, ReadOnly, Table } from "@synod/synod"
+import { TestCluster } from "@synod/synod/testing"
+import { Bench, exitOf } from "../replicated/Bench.ts"
 import { defectOf, inCluster, Refused } from "./fixture.ts"
 
 class Tally {
@@ -86,3 +88,66 @@ inCluster("each run of a live query gets its whole payload", function* () {
   const sums = Hall.live("monday").Sum([1, 2]).pipe(Stream.tap(() => add), Stream.take(3), Stream.runCollect)
   expect(yield* sums).toEqual([3, 13, 23])
 }, { services })
+
+const Files = Table.schema(Schema.Struct({ id: Schema.Int, bytes: Schema.Uint8Array }), { key: ({ id }) => id })
+/** The numbers that its Schema has looked at. */
+const seen = new Set<number>()
+const Noted = Schema.Int.check(Schema.makeFilter((number) => (seen.add(number), true)))
+const Page = Actor.make("Page", {
+  key: Schema.String,
+  rpcs: RpcGroup.make(
+    Rpc.make("Visit", { payload: { fails: Schema.Boolean }, error: Refused }),
+    Rpc.make("Reset", { error: Refused }),
+    Rpc.make("Push", { success: Schema.Array(Schema.Int) }),
+    Rpc.make("Get", { success: Schema.Array(Schema.Int) }).annotate(ReadOnly, true),
+  ),
+})
+const blank = {
+  url: new URL("http://example.test/?visits=0"),
+  files: Table.set(Table.empty(Files), { id: 1, bytes: new Uint8Array(1) }),
+  list: [],
+}
+const countsIn = ({ files, url }: Pick<typeof blank, "files" | "url">) => ({
+  visits: Number(url.searchParams.get("visits")),
+  bytes: Option.getOrThrow(Table.get(files, 1)).bytes,
+})
+const page = Actor.implement(Page, {
+  state: Schema.Struct({ url: Schema.URL, files: Files, list: Schema.mutable(Schema.Array(Noted)) }),
+  initial: blank,
+  handlers: {
+    *Visit({ fails }, self) {
+      const state = yield* self.state
+      state.url.searchParams.set("visits", `${countsIn(state).visits + 1}`)
+      countsIn(state).bytes[0]!++
+      yield* self.set(state)
+      if (fails) return yield* new Refused()
+    },
+    *Reset(_, self) {
+      yield* self.set(blank)
+      countsIn(yield* self.state).bytes[0]!++
+      return yield* new Refused()
+    },
+    Push: (_, self) => Effect.map(self.state, ({ list }) => (list.push(list.length), list)),
+    Get: (_, self) => Effect.map(Effect.map(self.state, countsIn), ({ bytes, visits }) => [visits, bytes[0]!]),
+  },
+})
+
+inCluster("a URL and the bytes in an inner table are copied too, and their changes outlast a restart", function* () {
+  const [at, { crash, nodes, restart }] = [yield* Page.client, yield* TestCluster]
+  for (const fails of [false, true, false]) yield* Effect.ignore(at("home").Visit({ fails }))
+  yield* Effect.flip(at("other").Reset())
+  expect(yield* at("new").Get()).toEqual([0, 0])
+  yield* Effect.andThen(Effect.forEach(nodes, crash), Effect.forEach(nodes, restart))
+  expect(yield* at("home").Get()).toEqual([2, 2])
+}, { services: [page] })
+
+it("a handler that changes a frozen part runs again on a copy of its own actor alone", () => {
+  const bench = new Bench(page)
+  const session = bench.open()
+  const push = (key: string) => exitOf(bench.call(session, "Page.Push", { key, payload: null }))
+  const lists = [[0], [0, 1], [0]]
+  expect([push("a"), push("a"), push("b")]).toEqual(lists.map((value) => ({ _tag: "Success", value })))
+  seen.clear()
+  push("c")
+  expect([...seen]).toEqual([0])
+})

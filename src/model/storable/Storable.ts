@@ -306,6 +306,11 @@ interface Options {
   readonly isForCommands?: boolean
   /** Accepts a value that another member of its union would read, for a caller that stores its type too. */
   readonly namesTypes?: boolean
+  /**
+   * For a value that was just decoded, and so needs no round trip. `Equal` would remember the hashes of its parts, which a change in
+   * place makes wrong.
+   */
+  readonly isDecoded?: boolean
 }
 
 /** Builds the check of each part of a Schema, and remembers it. */
@@ -346,25 +351,29 @@ class Compiler {
       case "Unknown":
         return json(ast)
       case "Objects":
-        return this.object(ast, lost) ?? roundTripOf(ast)
+        return this.object(ast, lost) ?? this.roundTripOf(ast)
       case "Arrays":
-        return this.array(ast) ?? roundTripOf(ast)
+        return this.array(ast) ?? this.roundTripOf(ast)
       case "Union":
         return this.union(ast)
       case "Declaration":
         if (isOfDates(ast)) return date(ast)
-        return isAnyJson(ast) ? json(ast) : this.collection(ast) ?? roundTripOf(ast)
+        return isAnyJson(ast) ? json(ast) : this.collection(ast) ?? this.roundTripOf(ast)
       case "Suspend": {
         let validate: Validate | undefined
         return (now, before) => (validate ??= this.validatorOf(ast.thunk()))(now, before)
       }
       default:
-        return roundTripOf(ast)
+        return this.roundTripOf(ast)
     }
   }
 
+  private roundTripOf(ast: SchemaAST.AST): Validate {
+    return this.options.isDecoded === true ? (now) => freeze(now) : roundTripOf(ast)
+  }
+
   private transformed(ast: SchemaAST.AST): Validate {
-    const roundTrip = roundTripOf(ast)
+    const roundTrip = this.roundTripOf(ast)
     const source = this.options.isForCommands === true ? sourceOf(ast) : fieldsOfClass(ast)
     if (source !== undefined) {
       const isInstance = Schema.is(schemaOf(SchemaAST.toType(ast)))
@@ -412,7 +421,7 @@ class Compiler {
   private field(field: SchemaAST.PropertySignature): Validate {
     const validate = this.validatorOf(field.type)
     if (field.type.encoding === undefined || this.options.isForCommands === true) return validate
-    const roundTripAlone = once(() => roundTripOf(new SchemaAST.Objects([field], [])))
+    const roundTripAlone = once(() => this.roundTripOf(new SchemaAST.Objects([field], [])))
     const validateNone = sparingBlanks((now) => {
       roundTripAlone()({ [field.name]: now }, undefined)
       return now
@@ -446,7 +455,7 @@ class Compiler {
       }
     })
     const check = checking(ast)
-    const roundTrip = roundTripOf(ast)
+    const roundTrip = this.roundTripOf(ast)
     return (now, before) => {
       const fitting = members.filter(({ fits }) => fits(now))
       const isClear = fitting.length === 1 && ast.checks === undefined && !fitting.some((one) => one.mayBeMistaken(now))

@@ -70,6 +70,11 @@ export interface Call {
   readonly providedSchemas?: (() => ProvidedByKey) | undefined
   /** The longest that a handler has lately held up the cluster, which a lease should outlast. Only a leader knows it. */
   readonly longestRunMs?: number | undefined
+  /**
+   * Set if the handler of an actor runs again because it has tried to change a frozen value. It then copies what it reads. The handler of
+   * any other service gets a copy of the whole state instead.
+   */
+  readonly mustThaw?: boolean | undefined
   /** Present if the cluster is one of several partitions. */
   readonly partition?: OwnPartition | undefined
 }

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Cause, Exit, Option } from "effect"
+import { Cause, Exit, identity, Option } from "effect"
 import { once } from "../../internal/memoize.ts"
 import { textOfDefect } from "../../internal/messageOf.ts"
 import type { Key } from "../../model/table/Key.ts"
@@ -152,6 +152,7 @@ export class ServiceInstance {
         fullName,
         frame,
         (state, call, isAgain) => handle(state, isAgain ? payloadAnew() : payload, call),
+        procedure.actorKeys !== undefined && !frame.context.isReplayed,
       )
       if (Exit.isFailure(exit)) {
         const error = Cause.findErrorOption(exit.cause)
@@ -216,11 +217,12 @@ export class ServiceInstance {
     if (this.surroundings.obstacles.met === undefined) this.surroundings.onDefect(where, defect)
   }
 
-  /** Gives a handler its state and its `Call`. A second run begins without the calls of the first. */
+  /** Gives a handler its state and its `Call`. A second run begins without the calls of the first. See `Call.mustThaw`. */
   private invoke<A, E>(
     where: string,
     frame: Frame<ServiceInstance>,
     handle: (state: unknown, call: Call, isAgain: boolean) => Body<A, E>,
+    thawsItself = false,
   ): Handled<A, E> {
     const { calls, context, inherits, isolation, limits } = frame
     const plain: Call = {
@@ -236,9 +238,11 @@ export class ServiceInstance {
       longestRunMs: context.longestRunMs,
       partition: context.partition,
     }
-    const call = isolation === undefined ? plain : isolation.callOf(this, plain)
-    const run = (state: unknown, isAgain: boolean) =>
-      context.runToCompletion(() => handle(state, call, isAgain), calls?.dispatch, inherits)
+    const run = (state: unknown, isAgain: boolean) => {
+      const own = isAgain && thawsItself ? { ...plain, mustThaw: true } : plain
+      const call = isolation === undefined ? own : isolation.callOf(this, own)
+      return context.runToCompletion(() => handle(state, call, isAgain), calls?.dispatch, inherits)
+    }
     // A leader contains a whole batch of write sets at once.
     const contain = context.isReplayed || context.isReading ? this.surroundings.contain : undefined
     const handled = this.state.passTo(
@@ -248,6 +252,7 @@ export class ServiceInstance {
         calls?.undo()
         this.surroundings.onCopy(where, why)
       },
+      thawsItself ? identity : undefined,
     )
     const { met } = this.surroundings.obstacles
     if (met !== undefined) throw new Error(met.why)

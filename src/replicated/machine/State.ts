@@ -125,12 +125,13 @@ export abstract class State {
     last: unknown,
     handle: (state: unknown, isAgain: boolean) => Exit.Exit<A, E>,
     onCopy: (why: Error) => void,
+    thaw: Compiled["thaw"] = this.service.thaw,
   ): Handled<A, E> {
     const exit = handle(last, false)
     const why = Exit.isFailure(exit) && Cause.hasDies(exit.cause) ? troubleWith(Cause.squash(exit.cause)) : undefined
     if (why === undefined) return { exit, given: last }
     onCopy(why)
-    const given = this.service.thaw(last)
+    const given = thaw(last)
     return { exit: handle(given, true), given }
   }
 

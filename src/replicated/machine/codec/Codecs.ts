@@ -44,11 +44,13 @@ export interface PlacedTable {
 const contains = (ast: AST, test: (part: AST) => boolean): boolean =>
   reachableFrom(ast, (part) => definitionOf(part)?.row).some(test)
 
-/** Whether a Schema has byte arrays, or instances of a user's classes. Those cannot be frozen. */
+const mutableTypes = ["Uint8Array", "URL", "URLSearchParams", "FormData"].map((name) => `effect/schema/${name}`)
+
+/** Whether a Schema has byte arrays, URLs, or instances of a user's classes. Those cannot be frozen. */
 export const isMutable = (ast: AST): boolean =>
   contains(ast, (part) =>
     SchemaAST.isDeclaration(part) && part.typeParameters.length === 0 &&
-    (nameOf(part) === undefined || nameOf(part) === "effect/schema/Uint8Array"))
+    (nameOf(part) === undefined || mutableTypes.includes(String(nameOf(part)))))
 
 const isLog = (ast: AST): boolean => Log.entrySchema(schemaOf(ast)) !== undefined
 
