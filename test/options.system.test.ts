@@ -33,7 +33,7 @@ const own = ownTable(shared, {
   actor: null,
   parts: [""],
   read: () => open(Table.empty(shared.table)),
-  lend: (row) => row,
+  lend: shared.unwrap,
   check: () => {},
   write: () => {},
 })

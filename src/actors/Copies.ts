@@ -29,6 +29,10 @@ interface Field {
   readonly copy: (value: unknown) => Copy<unknown>
 }
 
+/** A `Buffer` is none. */
+const isPlainBytes = (value: unknown): value is Uint8Array =>
+  value instanceof Uint8Array && value.constructor === Uint8Array
+
 /** It spares the most common case the way through base64. */
 const copyBytes = (bytes: Uint8Array): Copy<Uint8Array> => {
   const [before, value] = [new Uint8Array(bytes), new Uint8Array(bytes)]
@@ -43,7 +47,7 @@ const fieldOf = ({ name, type }: SchemaAST.PropertySignature, form: "frozen" | "
   )
   const textOf = (value: unknown) => Result.getOrUndefined(Result.try(() => JSON.stringify(codec.encode(value))))
   const copy = (original: unknown): Copy<unknown> => {
-    if (original instanceof Uint8Array) return copyBytes(original)
+    if (isPlainBytes(original)) return copyBytes(original)
     const text = textOf(original)
     // Only this run can have written such a value, and it may still repair it.
     if (text === undefined) return { value: original, isChanged: () => false }
@@ -69,25 +73,32 @@ const allFieldsOf = memoize((wrapping: Wrapping): ReadonlyArray<Field> =>
 /** Whether the rows of this form have a part that cannot be frozen. */
 export const hasMutableParts = (wrapping: Wrapping): boolean => mutableFieldsOf(wrapping).length > 0
 
-type Write = (row: StoredRow) => void
+const haveSameFields = (a: StoredRow, b: StoredRow): boolean =>
+  Object.keys({ ...a, ...b }).every((name) => Object.is(a[name], b[name]))
+
+type Write = (value: unknown) => void
 
 /** The copies of one run. Each has a name for its row. */
 export class Copies {
-  private readonly all = new Map<string, Copy<StoredRow> & { readonly write: Write }>()
-  private readonly fieldsOf: (wrapping: Wrapping) => ReadonlyArray<Field>
+  private readonly all = new Map<string, Copy<unknown> & { readonly write: Write }>()
+  private readonly isThawing: boolean
 
   constructor(parts: "mutable" | "all") {
-    this.fieldsOf = parts === "all" ? allFieldsOf : mutableFieldsOf
+    this.isThawing = parts === "all"
   }
 
-  /** The copy of a row. */
-  of(name: string, original: StoredRow, wrapping: Wrapping, write: Write): StoredRow {
+  /** The copy of a row, unwrapped. */
+  of(name: string, original: StoredRow, wrapping: Wrapping, write: Write): unknown {
     const known = this.all.get(name)
     if (known !== undefined) return known.value
-    const parts = this.fieldsOf(wrapping).filter(({ name }) => original[name] !== undefined)
+    const fields = this.isThawing ? allFieldsOf(wrapping) : mutableFieldsOf(wrapping)
+    const parts = fields.filter(({ name }) => original[name] !== undefined)
       .map(({ copy, name }) => ({ name, ...copy(original[name]) }))
-    const value = { ...original, ...Object.fromEntries(parts.map(({ name, value }) => [name, value])) }
-    this.all.set(name, { value, isChanged: () => parts.some(({ isChanged }) => isChanged()), write })
+    const row = { ...original, ...Object.fromEntries(parts.map(({ name, value }) => [name, value])) }
+    const value = this.isThawing ? wrapping.unwrapThawed(row) : wrapping.unwrap(row)
+    const isChanged = () =>
+      !haveSameFields(wrapping.wrap(row.actor, value), row) || parts.some((part) => part.isChanged())
+    this.all.set(name, { value, isChanged, write })
     return value
   }
 

@@ -129,13 +129,14 @@ export class Turn implements Running {
     const copies = this.copiesFor(states)
     if (copies === undefined) return Option.isSome(row) ? states.unwrap(row.value) : initial
     const original = Option.getOrElse(row, () => states.wrap(this.key, initial))
-    return states.unwrap(copies.of(nameOfState, original, states, (copy) => this.write(states.unwrap(copy))))
+    return copies.of(nameOfState, original, states, (copy) => this.write(copy))
   }
 
-  private lendRow(table: string, wrapping: Wrapping, row: StoredRow, setting: (row: StoredRow) => Change): StoredRow {
+  private lendRow(table: string, wrapping: Wrapping, row: StoredRow, setting: (row: unknown) => Change): unknown {
     const copies = this.copiesFor(wrapping)
-    if (copies === undefined) return row
-    return copies.of(nameOfRow(table, setting(row)), row, wrapping, (copy) => this.writeTable(table, setting(copy)))
+    const own = wrapping.unwrap(row)
+    if (copies === undefined) return own
+    return copies.of(nameOfRow(table, setting(own)), row, wrapping, (copy) => this.writeTable(table, setting(copy)))
   }
 
   private copiesFor(wrapping: Wrapping): Copies | undefined {

@@ -29,6 +29,8 @@ export interface Wrapping {
   readonly schema: Schema.Codec<StoredRow, unknown>
   readonly wrap: (actor: ActorKey, value: unknown) => StoredRow
   readonly unwrap: (row: StoredRow) => unknown
+  /** Like `unwrap`, but it freezes nothing. */
+  readonly unwrapThawed: (row: StoredRow) => unknown
 }
 
 const isStruct = (schema: Schema.Top): schema is Schema.Struct<Schema.Struct.Fields> =>
@@ -51,7 +53,8 @@ export const wrappingOf = ({ schema: actor }: ActorKeys, schema: Schema.Top, wha
     const stored: Schema.Top = Schema.Struct({ actor, value: schema })
     // The Schemas of a definition need no services.
     const codec = stored as Wrapping["schema"]
-    return { schema: codec, wrap: (actor, value) => ({ actor, value }), unwrap: ({ value }) => value }
+    const unwrap = ({ value }: StoredRow) => value
+    return { schema: codec, wrap: (actor, value) => ({ actor, value }), unwrap, unwrapThawed: unwrap }
   }
   if ("actor" in schema.fields) {
     throw new TypeError(`${what} has a field "actor", which holds the actor's key; rename it`)
@@ -65,6 +68,7 @@ export const wrappingOf = ({ schema: actor }: ActorKeys, schema: Schema.Top, wha
       throw new TypeError(`${what} must be an object, but is ${Formatter.format(value)}; return the whole new value`)
     },
     unwrap: ({ actor: _, ...value }) => Object.freeze(value),
+    unwrapThawed: ({ actor: _, ...value }) => value,
   }
 }
 
@@ -161,8 +165,8 @@ export interface Access {
   readonly actor: ActorKey
   readonly parts: Parts
   readonly read: () => Readable
-  /** Gives a row to the handler. `setting` makes the change that would write it. */
-  readonly lend: (row: StoredRow, setting: (row: StoredRow) => Change) => StoredRow
+  /** Unwraps a row for the handler, or a copy of it. `setting` makes the change that would write that. */
+  readonly lend: (row: StoredRow, setting: (row: unknown) => Change) => unknown
   /** Throws what the change would throw, but does not make it. */
   readonly check: (change: Change) => void
   readonly write: (change: Change) => void
@@ -172,14 +176,14 @@ const queryForms = { ...rangeForms, limit: "number", until: "any" } as const
 
 /** The table of one actor, as its handlers see it. */
 export const ownTable = (
-  { keyOf, unwrap, wrap }: Shared,
+  { keyOf, wrap }: Shared,
   { actor, check, lend, parts, read, write }: Access,
 ): OwnTable<unknown, Key, Table.Indexes> => {
   const reading = <A>(use: (table: Readable) => A) => Effect.sync(() => use(read()))
   const writing = (key: Key, apply: Change["apply"]) =>
     Effect.sync(() => write({ key: () => within(parts, key), apply }))
   // The table has no other rows.
-  const ownRow = (stored: unknown) => unwrap(lend(stored as StoredRow, (row) => setting(unwrap(row))))
+  const ownRow = (stored: unknown) => lend(stored as StoredRow, setting)
   const found = (stored: unknown) => Option.map(Option.fromUndefinedOr(stored), ownRow)
   const range = (query: AnyRange = {}) => {
     checkOptions<object>("a range of an actor's table", query, queryForms, "all")

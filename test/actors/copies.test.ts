@@ -1,9 +1,11 @@
 /** Byte arrays and instances of a user's classes cannot be frozen. A change to one still belongs to its run, and to its actor. */
+import { Buffer } from "node:buffer"
 import { expect, it } from "@effect/vitest"
-import { Effect, Exit, Option, Schema, SchemaTransformation, Stream } from "effect"
+import { Effect, Exit, Option, Redacted, Result, Schema, SchemaTransformation, Stream } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { Actor, ReadOnly, Table } from "@synod/synod"
 import { TestCluster } from "@synod/synod/testing"
+import * as Image from "../../src/replicated/machine/snapshot/Image.ts"
 import { Bench, exitOf } from "../replicated/Bench.ts"
 import { defectOf, inCluster, Refused } from "./fixture.ts"
 
@@ -150,4 +152,45 @@ it("a handler that changes a frozen part runs again on a copy of its own actor a
   seen.clear()
   push("c")
   expect([...seen]).toEqual([0])
+})
+
+const List = Schema.mutable(Schema.Array(Schema.Int))
+const BufferFromText = Schema.String.pipe(Schema.decodeTo(
+  Schema.declare(Buffer.isBuffer),
+  SchemaTransformation.transform({ decode: (text): Buffer => Buffer.from(text), encode: String }),
+))
+
+/** A Schema, its first value, and a change in place that returns how often it has happened. */
+const form = <A>(schema: Schema.Codec<A, unknown>, first: () => A, count: (value: A) => number) =>
+  ({ schema, first, count }) as {
+    schema: Schema.Codec<unknown, unknown>
+    first: () => A
+    count: (value: unknown) => number
+  }
+
+const forms = {
+  "a Buffer": form(BufferFromText, () => Buffer.from("0"), (text) => (text[0]!++, Number(text.toString("utf8")))),
+  "a Result": form(Schema.Result(List, Schema.Null), () => Result.succeed([]), (it) => Result.getOrThrow(it).push(0)),
+  "a Redacted": form(Schema.Redacted(List), () => Redacted.make([]), (it) => Redacted.value(it).push(0)),
+  "a defect": form(Schema.Defect(), () => new Error(""), (it) => ((it as Error).message += "x").length),
+  "a struct": form(Schema.Struct({ n: Schema.mutableKey(Schema.Int) }), () => ({ n: 0 }), (it) => ++it.n),
+}
+
+it.each(Object.entries(forms))("a change within %s is stored for its own actor, unless its run fails", (_, form) => {
+  const rpcs = RpcGroup.make(Rpc.make("Count", { payload: Schema.Boolean, success: Schema.Int, error: Refused }))
+  const bench = new Bench(Actor.implement(Actor.make("Box", { key: Schema.String, rpcs }), {
+    state: form.schema,
+    initial: form.first(),
+    handlers: {
+      *Count(fails, self) {
+        const count = form.count(yield* self.state)
+        return fails ? yield* new Refused() : count
+      },
+    },
+  }))
+  const session = bench.open()
+  const count = (key: string, payload = false) => exitOf(bench.call(session, "Box.Count", { key, payload }))
+  const before = [count("a"), count("a", true), count("a"), count("b")]
+  bench.machine.restore(Image.decode(bench.image))
+  expect([...before, count("a")].map((exit) => exit?._tag === "Success" && exit.value)).toEqual([1, false, 2, 1, 3])
 })

@@ -81,7 +81,7 @@ const compare = Effect.fnUntraced(function* (kind: string, primary: (row: Row) =
       actor,
       parts: keys.partsOf(actor),
       read: () => newRows() ?? open(stored),
-      lend: (row) => row,
+      lend: shared.unwrap,
       check,
       write,
     }

@@ -7,7 +7,7 @@ import { Chunk, Exit, identity, Option, Predicate, Schema, SchemaAST, SchemaGett
 import { once } from "../../../internal/memoize.ts"
 import { messageOf } from "../../../internal/messageOf.ts"
 import * as Log from "../../../model/Log.ts"
-import { fieldsOfClass, isAnyJson, nameOf } from "../../../model/storable/collections.ts"
+import { fieldsOfClass, isAnyJson, kindOf, nameOf } from "../../../model/storable/collections.ts"
 import { isObject, NotStorable } from "../../../model/storable/freeze.ts"
 import * as Storable from "../../../model/storable/Storable.ts"
 import { type Definition, definitionOf } from "../../../model/table/Definition.ts"
@@ -44,13 +44,26 @@ export interface PlacedTable {
 const contains = (ast: AST, test: (part: AST) => boolean): boolean =>
   reachableFrom(ast, (part) => definitionOf(part)?.row).some(test)
 
-const mutableTypes = ["Uint8Array", "URL", "URLSearchParams", "FormData"].map((name) => `effect/schema/${name}`)
+/** Effect's own types without parameters whose values can change. */
+const mutableTypes = ["Uint8Array", "URL", "URLSearchParams", "FormData", "Error", "RegExp"].map((name) =>
+  `effect/schema/${name}`
+)
 
-/** Whether a Schema has byte arrays, URLs, or instances of a user's classes. Those cannot be frozen. */
-export const isMutable = (ast: AST): boolean =>
-  contains(ast, (part) =>
-    SchemaAST.isDeclaration(part) && part.typeParameters.length === 0 &&
-    (nameOf(part) === undefined || mutableTypes.includes(String(nameOf(part)))))
+const isOfObjects = (ast: AST): boolean =>
+  ["Objects", "Arrays", "Declaration", "Unknown", "ObjectKeyword"].includes(ast._tag)
+
+/** Whether `freeze` leaves a value of this very part alone, although something in it could change. */
+const escapesFreezing = (ast: AST): boolean => {
+  // A transformation may decode to anything, as that of a defect does.
+  if (!SchemaAST.isDeclaration(ast)) return SchemaAST.isUnknown(ast) && ast.encoding !== undefined
+  const name = nameOf(ast)
+  if (ast.typeParameters.length === 0) return name === undefined || mutableTypes.includes(String(name))
+  if (kindOf(ast) !== undefined || definitionOf(ast) !== undefined || fieldsOfClass(ast) !== undefined) return false
+  return name === undefined || ast.typeParameters.some((parameter) => contains(parameter, isOfObjects))
+}
+
+/** Whether a Schema has values that cannot be frozen, such as byte arrays, instances of a user's classes, or an array in a `Result`. */
+export const isMutable = (ast: AST): boolean => contains(ast, escapesFreezing)
 
 const isLog = (ast: AST): boolean => Log.entrySchema(schemaOf(ast)) !== undefined
 
