@@ -139,6 +139,10 @@ export interface Compiled {
   readonly deadlines: Timed | undefined
 }
 
+/** Whether each of its procedures has a time limit. Otherwise its author has vouched for its code. */
+export const hasTimeLimits = ({ procedures }: Compiled): boolean =>
+  procedures.values().every(({ timeLimitMs }) => timeLimitMs < Infinity)
+
 /** The work that a service does at set times. */
 export interface Timed {
   readonly ofState: Deadlines<unknown, unknown> | undefined

@@ -19,7 +19,7 @@ import type { TableCodec } from "./codec/TableCodec.ts"
 import type { Migration } from "./deploy/Migration.ts"
 import { bytesOf, Meter, type Resources } from "./deploy/room.ts"
 import type { Obstacle, Obstacles } from "./Obstacle.ts"
-import type { Compiled } from "./Procedure.ts"
+import { type Compiled, hasTimeLimits } from "./Procedure.ts"
 import { type Rest, State, toDefect, type Written } from "./State.ts"
 import { tablesWithin } from "./stored/moves.ts"
 import * as Patch from "./stored/Patch.ts"
@@ -49,10 +49,6 @@ export interface Reader extends Context {
   readonly obstacles: Obstacles
 }
 
-/** A read without a limit may have to load the state, and a limit for that would cost more than the read. */
-const hasTimeLimits = ({ procedures }: Compiled): boolean =>
-  procedures.values().every(({ timeLimitMs }) => timeLimitMs < Infinity)
-
 /** Makes a reader. One that evaluates notes the mutable rows that its handlers get. */
 export const readerOf = (
   service: Compiled,
@@ -64,6 +60,7 @@ export const readerOf = (
   onIncomplete: (why) => obstacles.met = { why: `in service "${service.name}", ${why}`, isLasting: false },
   onLoad: (part) => new Meter(allowance.room).load(part),
   beginSlice,
+  // A read without a limit may have to load the state, and a limit for that would cost more than the read.
   limits: watchdog && hasTimeLimits(service) ? limitsAt(watchdog)(service) : undefined,
   obstacles,
   ...evaluates && { lent: new Map() },

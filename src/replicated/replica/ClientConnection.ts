@@ -397,8 +397,8 @@ const entryOf = (
   length: number,
 ): Call | messages.Response => {
   const { id, procedure, request, service, session, settled, transaction } = call
-  const { machine, maxPayloadLength } = parts
-  const problem = problemWithIndexes(call, accepted) ?? problemWithLength(length, maxPayloadLength)
+  const { hooks, machine, maxPayloadLength } = parts
+  const problem = problemWithIndexes(call, accepted, hooks) ?? problemWithLength(length, maxPayloadLength)
   if (problem !== undefined) return messages.Invalid({ id, problem })
   const keys = chosenKeysOf(call, accepted)
   if (typeof keys === "string") return messages.Invalid({ id, problem: keys })

@@ -112,14 +112,17 @@ const provisional = "it names a provisional revision or index, which was valid o
 
 /** Refuses a plain call that names what only a transaction could see. */
 export const problemWithIndexes = (
-  { procedure, transaction }: Enlisted,
-  { located, payload }: Accepted,
+  call: Enlisted,
+  { located: { procedure, service }, payload }: Accepted,
+  hooks: Core["hooks"],
 ): string | undefined => {
-  if (transaction !== undefined) return undefined
+  const isProvisional = service.service.stamp?.isProvisional?.[call.procedure]
+  if (isProvisional === undefined || call.transaction !== undefined) return undefined
+  const decide = () => isProvisional(payload) === true ? provisional : undefined
   try {
-    return located.service.service.stamp?.isProvisional?.[procedure]?.(payload) === true ? provisional : undefined
+    return procedure.timeLimitMs === Infinity ? decide() : hooks.run(isProvisional, decide)
   } catch (error) {
-    return `its isProvisional threw: ${messageOf(error)}`
+    return `its isProvisional has failed: ${messageOf(error)}`
   }
 }
 

@@ -80,6 +80,8 @@ export class SpeculativeRun implements Isolation<ServiceInstance> {
       access.locks = locks
     }
     for (const { changes, encoded, service } of steps) this.access(service).writes.publish({ changes, encoded })
+    // Nothing can stop the commit of a transaction. So an endless `stamp` must show in this run, which has a time limit.
+    if (this.pending !== undefined) this.accesses.forEach(({ writes }, instance) => writes.tryStamp(instance))
     return this.onCommit?.(this) ?? true
   }
 

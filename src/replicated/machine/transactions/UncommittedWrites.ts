@@ -13,7 +13,7 @@ import { Key } from "../../../model/table/Key.ts"
 import { noKeys, Row, type Stored } from "../../../model/table/Rows.ts"
 import type * as SchemaCodec from "../../../runtime/SchemaCodec.ts"
 import type { Changes } from "../Changes.ts"
-import type { Compiled } from "../Procedure.ts"
+import { type Compiled, hasTimeLimits } from "../Procedure.ts"
 import type { Published, ServiceInstance, ServiceResult } from "../ServiceInstance.ts"
 import type { Rest, State, Written } from "../State.ts"
 import { apply, Patch, whole } from "../stored/Patch.ts"
@@ -214,6 +214,17 @@ export class UncommittedWrites {
       }
     }, undefined)
     return stamped ?? { ...this.asItIs(instance), published }
+  }
+
+  /** Runs the service's `stamp` on its rows and changes, and drops the results. A throw is reported at the commit. */
+  tryStamp({ nextIndex: index, service, service: { layout, stamp } }: ServiceInstance): void {
+    if (stamp === undefined || !hasTimeLimits(service)) return
+    for (const { name, path } of layout().places) {
+      const stampRow = partAt(stamp.rows, path)
+      if (!this.tables.has(name) || !Predicate.isFunction(stampRow)) continue
+      for (const { row } of this.rowsAt(name)) if (row !== undefined) Result.try(() => stampRow(row, index))
+    }
+    for (const { changes } of this.published) changes.forEach((one) => Result.try(() => stamp.change(one, index)))
   }
 
   /** The JSON of the changes that its commit publishes, for each index. */

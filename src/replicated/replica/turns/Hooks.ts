@@ -1,5 +1,5 @@
 /**
- * Runs the functions of a service that take no turn: its gauges, and `whenFull`.
+ * Runs the functions of a service that take no turn: its gauges, `whenFull` and `isProvisional`.
  *
  * @module
  */
@@ -21,7 +21,7 @@ export class Hooks {
     this.nowMs = nowMs
   }
 
-  /** Throws if the function was stopped. `owner` is its gauge or its procedure. */
+  /** Throws if the function was stopped. `owner` is its gauge, its procedure, or the function itself. */
   run<A>(owner: object, hook: () => A): A {
     if (this.within === undefined) return hook()
     const endMs = this.probationEndsMs.get(owner)
