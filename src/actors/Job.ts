@@ -22,7 +22,7 @@ import { checkOptions } from "../internal/options.ts"
 import type { ReplicatedClient, ReplicatedService } from "../replicated/mod.ts"
 import * as SchemaCodec from "../runtime/SchemaCodec.ts"
 import { withTurn } from "./Current.ts"
-import { JobFailed } from "./JobFailed.ts"
+import { failureOf, isAnswerOf } from "./jobs/declared.ts"
 import { problemWithSchedule } from "./jobs/Retries.ts"
 import type { Attempt, Definition, Worker } from "./jobs/Work.ts"
 import { makeWorker } from "./jobs/worker.ts"
@@ -59,6 +59,8 @@ export interface EnqueueOptions {
 
 /** Any job. */
 export interface AnyJob extends JobTypes<string, unknown, unknown, unknown> {
+  /** The Schema of its declared error, if it has one. */
+  readonly error?: Schema.Codec<unknown, unknown> | undefined
   /** For the services of the actors that use it. */
   readonly worker: Worker
 }
@@ -66,6 +68,8 @@ export interface AnyJob extends JobTypes<string, unknown, unknown, unknown> {
 /** A job. List it in `uses` of the actors that enqueue it. */
 export interface Job<Name extends string, Payload, Success, Error = never>
   extends JobTypes<Name, Payload, Success, Error> {
+  /** The Schema of its declared error, if it has one. */
+  readonly error?: Schema.Codec<Error, unknown> | undefined
   /** In a handler, enqueues it. */
   readonly enqueue: (
     payload: Payload,
@@ -108,10 +112,10 @@ export const make = <const Name extends string, Payload, E, Success = void, Erro
   if (!Duration.isPositive(timeout)) throw new TypeError(`"timeout" of the job "${name}" must be positive`)
   const problem = problemWithSchedule(retry)
   if (problem !== undefined) throw new TypeError(`"retry" of the job "${name}" ${problem}`)
-  const ended: Schema.Top = Schema.Result(success, options.error ? Schema.Union([error, JobFailed]) : JobFailed)
+  const ended: Schema.Top = Schema.Result(success, failureOf(options.error))
   // Without a Schema, `Success` and `Error` have their defaults.
   const result = ended as JobTypes<Name, Payload, Success, Error>["result"]
-  const work: object = { name, payload, result, isAnswer: Schema.is(error), concurrency, retry, timeout, run }
+  const work: object = { name, payload, result, isAnswer: isAnswerOf(error), concurrency, retry, timeout, run }
   const payloads = once(() => SchemaCodec.make(payload))
   const refuse = (issue: SchemaIssue.Issue) =>
     Effect.die(new TypeError(`a job "${name}" does not match its Schema: ${SchemaIssue.makeFormatterDefault()(issue)}`))
@@ -137,5 +141,14 @@ export const make = <const Name extends string, Payload, E, Success = void, Erro
     return withTurn(`${name}.cancel`, (turn) => turn.cancelJobs(name, given))
   }
   // The worker passes `run` only decoded payloads, and `retry` only the errors of `run`.
-  return { _tag: "Job", name, payload, result, enqueue, cancel, worker: makeWorker(work as Definition) }
+  return {
+    _tag: "Job",
+    name,
+    payload,
+    result,
+    error: options.error,
+    enqueue,
+    cancel,
+    worker: makeWorker(work as Definition),
+  }
 }

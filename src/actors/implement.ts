@@ -19,10 +19,12 @@ import { addressed, type Contract, contractOf } from "./contract.ts"
 import { Current } from "./Current.ts"
 import { describeMoved, guardRow } from "./deletion/guards.ts"
 import type { AnyJob } from "./Job.ts"
+import { asReplayed, type Ended } from "./jobs/declared.ts"
 import * as Queues from "./jobs/queues.ts"
 import { noteUser } from "./jobs/Work.ts"
 import { onDueOf } from "./onDue.ts"
 import { placementOf } from "./placement.ts"
+import { isReplayed } from "./replayed.ts"
 import * as System from "./system.ts"
 import { Turn } from "./Turn.ts"
 import { type State, type Storage, Type } from "./Type.ts"
@@ -64,14 +66,17 @@ const forms = {
 const notRun = "it returned an Effect, which has not run; write yield* before it"
 
 /** Runs the handler of an actor as one of its service. */
-const handlerOf = (type: Type, handle: Handle, rpc: Rpc.Any) => {
+const handlerOf = (type: Type, handle: Handle, rpc: Rpc.Any, job: AnyJob | undefined) => {
   const isReadOnly = Context.get(rpc.annotations, ReadOnly)
   // Any other Schema refuses an Effect by itself, or means it, as that of an Exit does.
   const takesAnything = SchemaAST.isVoid(propsOf(rpc).successSchema.ast)
+  const reread = job?.error && asReplayed(job.error)
   return (state: State, { key, payload }: Addressed, call: Call) =>
     Effect.withFiber((fiber) => {
       const turn = new Turn(type, state, key, call, isReadOnly, fiber.getRef(Current))
-      const body = Effect.gen(() => programOf(handle(payload, turn.self)))
+      // The procedure for a job's result has this payload.
+      const given = reread !== undefined && isReplayed(call) ? reread(payload as Ended) : payload
+      const body = Effect.gen(() => programOf(handle(given, turn.self)))
       return Effect.map(Effect.provideService(body, Current, turn), (result) => {
         if (takesAnything && Effect.isEffect(result) && !Exit.isExit(result)) throw new Error(notRun)
         return [turn.end(), result]
@@ -144,7 +149,8 @@ export const implement = (actor: Usable, definition: Definition): ReplicatedServ
   const all = { ...handlers, ...Record.mapKeys(onResult, Admin.resultProcedureOf) }
   const wrapped = Array.from(own.requests, ([tag, rpc]) => {
     const handle = all[tag]
-    return [tag, handle && handlerOf(type, handle, rpc)]
+    const job = answered.find(({ name }) => Admin.resultProcedureOf(name) === tag)
+    return [tag, handle && handlerOf(type, handle, rpc, job)]
   })
   const receivers = {
     actors: new Map([...others, { name, rpcs: own }].map(({ name, rpcs }) => [name, rpcs.requests])),
