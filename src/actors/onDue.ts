@@ -20,7 +20,10 @@ import { type State, type Type, withSystem } from "./Type.ts"
 /** The name of a job, which begins its lane. */
 const jobIn = (lane: string): string => lane.slice(0, lane.search(/[#/]/))
 
-/** Scheduled messages and jobs run no handler when they are due, so they need not wait for their actor's slow runs. */
+/**
+ * Jobs run no handler when they are due, so they need not wait for their actor's slow runs. Scheduled messages queue with its timers,
+ * so what a later timer sends cannot pass them.
+ */
 const ownersIn = (type: string) => {
   // The scheduler looks up a name faster if it has seen that very string.
   const nameOf = memoizeLast((actor: string) => nameOfActor(type, actor))
@@ -29,7 +32,7 @@ const ownersIn = (type: string) => {
     const sender = nameOf(String(actor))
     if (kind === "message") return [Outbox.receiverOf(String(lane)), sender]
     if (kind === "job") return [`job ${jobIn(String(lane))} ${sender}`]
-    return [kind === "timer" ? sender : `${kind} ${sender}`]
+    return [kind === "timer" || kind === "scheduled" ? sender : `${kind} ${sender}`]
   }
 }
 

@@ -93,3 +93,15 @@ inCluster("after messages have died, one that turns endless does not shorten the
   yield* (yield* TestCluster).deploy(timed.services)
   expect(yield* Effect.delay(textsOf("ann"), "30 seconds")).toEqual(["long"])
 }, timed)
+
+inCluster("after an outage, a timer's message follows the scheduled ones that were due before it", function* () {
+  const { crash, nodes, restart } = yield* TestCluster
+  const close = script(() => Inbox.send("ann").Put({ text: "close" }))
+  yield* run(function* (room) {
+    for (let n = 0; n < 1200; n++) yield* Inbox.send("ann", { after: "1 second" }).Put({ text: "" })
+    yield* room.timer("close", { after: "2 seconds" }).Run(close)
+  })
+  yield* Effect.forEach(nodes, crash)
+  yield* Effect.delay(Effect.forEach(nodes, restart), "3 seconds")
+  expect((yield* Effect.delay(textsOf("ann"), "20 seconds")).indexOf("close")).toBe(1200)
+})
