@@ -206,9 +206,12 @@ export const isFirst = (outbox: Outbox, entry: Entry): boolean =>
 export const hasNext = (outbox: Outbox, entry: Entry): boolean =>
   Option.isSome(Table.first(outbox, { ...laneOf(entry), gt: keyOf(entry) }))
 
-/** When to look again at a job that waits for a worker. Its number says about when it has joined its lane. */
-export const recheckMsOf = ({ number }: Entry, nowMs: number): number =>
-  nowMs + Number.clamp(nowMs - Math.floor(number / 1000), limits.recheckMs)
+/** About when an entry has joined its lane, by the service's time. */
+export const joinedMsOf = ({ number }: Entry): number => Math.floor(number / 1000)
+
+/** When to look again at a job that waits for a worker. */
+export const recheckMsOf = (entry: Entry, nowMs: number): number =>
+  nowMs + Number.clamp(nowMs - joinedMsOf(entry), limits.recheckMs)
 
 /** Whether an index is complete. A read of any other makes its handler wait. */
 export const isBuilt = (outbox: Outbox, index: "jobNames" | "jobOrigins" | Account): boolean =>

@@ -144,3 +144,14 @@ inCluster("where old calls run again, a write during a purge still dies", functi
   const both = () => Effect.forEach([script((room) => room.delete), script(write)], F.Room.local(hall).Run)
   expect(yield* F.defectOf(run(both, { ...hall, name: "attic" }))).toContain("still being removed")
 }, { protocols: [mencius], protocol: "mencius" })
+
+inCluster("a failed timer goes with its large actor, although a new timer takes its name", function* () {
+  const bill = (room: F.Room, after: number) => room.timer("bill", { after }).Run(script(() => new Refused()))
+  yield* run(function* (room) {
+    for (let n = 0; n < 200; n++) yield* room.timer(`${n}`, { after: "1 day" }).Run(script(() => Effect.void))
+  })
+  yield* Effect.andThen(run((room) => bill(room, 10)), Effect.sleep(100))
+  yield* run((room) => Effect.andThen(room.delete, bill(room, 3000)))
+  expect(yield* Effect.delay(F.entries, 2000)).toMatchObject([{ kind: "timer", lane: "bill" }])
+  expect(yield* Effect.delay(F.entries, 2000)).toMatchObject([{ kind: "failed", lane: "bill" }])
+})

@@ -18,6 +18,8 @@ export const Deletion = Schema.Struct({
   dueMs: Schema.Finite,
   /** How often it was deleted again during the purge. Each time, all earlier marks lose their meaning. */
   generation: Schema.optionalKey(Schema.Natural),
+  /** The service's time at the latest deletion. */
+  sinceMs: Schema.optionalKey(Schema.Finite),
   /** The last key that the purge has seen in each place, or `null` where it is done. */
   after: Schema.optionalKey(Schema.Record(Schema.String, Schema.NullOr(Key))),
   /** See `Type.layout`. Those keys and the marks belong to this layout. */

@@ -11,7 +11,7 @@ import * as Table from "../../model/Table.ts"
 import { open } from "../../model/table/opening.ts"
 import type { Call } from "../../replicated/ReplicatedService.ts"
 import { purgeRows } from "../limits.ts"
-import type { Outbox } from "../Outbox.ts"
+import { type Entry, joinedMsOf, type Outbox } from "../Outbox.ts"
 import { isReplayed } from "../replayed.ts"
 import { type State, tableIn, type Type, withSystem, withTable } from "../Type.ts"
 import * as Deletions from "./Deletions.ts"
@@ -48,15 +48,17 @@ class Step {
 }
 
 const withoutTimers = ({ system }: State, deletion: Deletion, step: Step, call: Call): Outbox => {
-  const { actor } = deletion
+  const { actor, sinceMs = -Infinity } = deletion
   const isOld = (name: string) => !Table.has(system.deletions, Deletions.markOf(deletion, Deletions.timers, name))
   const outbox = step.clear("system.timers", system.outbox, [actor, "timer"], ([, , name]) => isOld(name))
   if (isReplayed(call)) return outbox
+  // A new timer may have the name of one that has failed.
+  const isOldFailure = (entry: Entry) => entry.wasTimer === true && (isOld(entry.lane) || joinedMsOf(entry) <= sinceMs)
   return step.clear(
     "system.failed",
     outbox,
     [actor, "failed"],
-    (key) => Option.exists(Table.get(outbox, key), ({ lane, wasTimer }) => wasTimer === true && isOld(lane)),
+    (key) => Option.exists(Table.get(outbox, key), isOldFailure),
   )
 }
 
@@ -81,7 +83,7 @@ const checkTables = ({ hiddenTables }: Call): void => {
 
 /** Takes a step. If that leaves anything, the deletion is due for another. */
 export const purge = (type: Type, before: State, deletion: Deletion, nowMs: number, call: Call): State => {
-  const { actor, generation = 0, isCleared = false } = deletion
+  const { actor, generation = 0, isCleared = false, sinceMs } = deletion
   const { layout } = type
   if (!isReplayed(call) && !isCleared) {
     checkTables(call)
@@ -94,7 +96,9 @@ export const purge = (type: Type, before: State, deletion: Deletion, nowMs: numb
   if (step.left > 0) return withSystem(state, { deletions: Table.remove(deletions, actor) })
   // The next step is due at once, but a due row must change its time.
   const dueMs = Deletions.find(deletions, actor)?.dueMs === nowMs ? nowMs - 1 : nowMs
-  const progress = !isReplayed(call) && { generation, layout, after: Object.fromEntries(step.after), ...cleared }
+  const after = Object.fromEntries(step.after)
+  const progress = !isReplayed(call) &&
+    { generation, layout, after, ...sinceMs !== undefined && { sinceMs }, ...cleared }
   return withSystem(state, { deletions: Table.set(deletions, { actor, dueMs, ...progress }) })
 }
 
@@ -104,5 +108,5 @@ export const beginPurge = (type: Type, state: State, key: ActorKey, nowMs: numbe
   const actor = type.contract.keys.textOf(key)
   const earlier = Deletions.find(state.system.deletions, actor)
   const generation = earlier === undefined ? 0 : (earlier.generation ?? 0) + 1
-  return purge(type, state, { actor, dueMs: nowMs, generation, layout: type.layout }, nowMs, call)
+  return purge(type, state, { actor, dueMs: nowMs, sinceMs: nowMs, generation, layout: type.layout }, nowMs, call)
 }
