@@ -25,8 +25,8 @@ interface Share {
 /** The origin meets its limit first, even with its largest run. So an actor that floods a receiver leaves room for the other senders. */
 const shares: ReadonlyArray<Share> = [
   { account: "origin", share: 1 / 8 },
-  { account: "sender", share: 2 },
-  { account: "receiver", share: 2 },
+  { account: "sender", share: 3 },
+  { account: "receiver", share: 3 },
 ]
 
 /** What has no room for an entry: one of its accounts, or the whole tier. */
@@ -44,7 +44,10 @@ export const tierOf = (hops: number, isLater: boolean): string =>
 
 /** What one tier of an outbox held when a run first looked, to within a factor of 1.5. It takes no lock, and waits for no index. */
 export class Tier {
-  /** A run may add half of what was free. So it may exceed the share of its accounts, but only once. */
+  /**
+   * A run may add half of what was free. So it may exceed the share of its accounts, but only once. This counts exact weights, so
+   * any run within its own limit fits an empty tier.
+   */
   private leftForRun: number
   private readonly free: number
   /** The sizes that its entries have. */
@@ -69,7 +72,7 @@ export class Tier {
 
   /** Takes room for an entry, or says whose work is in the way. */
   take(draft: Outbox.Charged): Full | undefined {
-    if ((this.leftForRun -= 2 ** Outbox.chargedSizeOf(draft)) < 0) return "type"
+    if ((this.leftForRun -= Outbox.weightOf(draft)) < 0) return "type"
     for (const { account, share } of shares) {
       if (this.heldBy(account, Outbox.accounts[account](draft)) > share * this.free) return account
     }

@@ -351,10 +351,19 @@ export class Turn implements Running {
   private admit(draft: Outbox.Draft, isLater: boolean): Outbox.Draft {
     const { address, info, outbox, room } = this
     if (!isReplayed(info)) {
-      return Result.getOrElse(room.admit(draft, { type: address.name, outbox, isLater }), (lack) => this.refuse(lack))
+      const admitted = room.admit(this.withOrigin(draft), { type: address.name, outbox, isLater })
+      return Result.getOrElse(admitted, (lack) => this.refuse(lack))
     }
     const lack = lackOfRoom(outbox, draft)
     return lack === undefined ? draft : this.refuse(lack)
+  }
+
+  /** What an actor sends in a direct call counts against the actor at which the run began. */
+  private withOrigin(draft: Outbox.Draft): Outbox.Draft {
+    let first = this.caller
+    if (first === undefined) return draft
+    while (first.caller !== undefined) first = first.caller
+    return { ...draft, origin: Outbox.originOf(first.address.name, { actor: first.address.text }) }
   }
 
   /** A call is refused. The handler of a message or a timer dies instead, so its entry is listed, and tried again. */

@@ -17,8 +17,10 @@ type Step = typeof Step.Type
 
 const Post = Actor.make("Post", {
   key: Schema.String,
+  partitionKey: (key) => key.split("/")[0]!,
   rpcs: RpcGroup.make(
     Rpc.make("Pass", { payload: { steps: Schema.Array(Step), text: Schema.String } }),
+    Rpc.make("Delegate", { payload: { member: Schema.String, steps: Schema.Array(Step) } }),
     Rpc.make("Storm"),
     Rpc.make("Mend"),
     Rpc.make("Ponder"),
@@ -58,6 +60,7 @@ const server = Actor.implement(Post, {
       const { Pass } = Post.send(step.to, step.afterMs > 0 ? { after: step.afterMs } : undefined)
       for (let sent = 0; sent < step.count; sent++) yield* Pass({ steps, text: "x".repeat(step.length) })
     },
+    Delegate: ({ member, steps }, { key }) => Post.local(`${key}/${member}`).Pass({ steps, text: "" }),
     Storm: (_, { key }) => Effect.forEach("ab", (letter) => Post.send(key + letter).Storm(), { discard: true }),
     *Ponder() {
       busyFor("1500 millis")
@@ -110,6 +113,12 @@ const test = (
 test("one sender cannot use up the room of its type", function* () {
   yield* fill((number) => pass("greedy", to(`broken ${number}`)))
   yield* expectServed("ann")
+})
+
+test("neither can one that has ever new actors send, by direct calls", function* () {
+  const { Delegate } = (yield* Post.client)("greedy")
+  yield* fill((number) => Delegate({ member: `${number}`, steps: [to(`broken ${number}`)] }))
+  yield* pass("ann", to("broken", { count: 4 }))
 })
 
 it.effect.each([1, 2, 3])(
@@ -227,6 +236,13 @@ test("but not while the first of those results needs the room that the jobs take
   yield* fill(() => pass("greedy", to("broken")))
   yield* Effect.andThen(at("crawler").Order({ count: 10 }), Effect.sleep("10 minutes"))
   expect(yield* countOf("crawler")).toBe(10 + 3 * 18)
+})
+
+test("a message may send its whole limit beside work for next month, whatever the sizes are rounded to", function* () {
+  yield* fill(() => pass("planner", to("friend", { afterMs: monthMs })))
+  yield* pass("ann", to("relay", { length: 0 }), to("broken", { count: 8, length: 5700 }))
+  yield* Effect.delay((yield* Post.client)("broken").Mend(), 500)
+  expect(yield* Effect.delay(countOf("broken"), "3 seconds")).toBe(1 + 8)
 })
 
 test("the largest runs of one sender leave others room at its receiver", function* () {
