@@ -45,7 +45,11 @@ export const Procedures = RpcGroup.make(
     payload: { entry: EntryKey, asNew: Schema.optionalKey(Schema.Boolean) },
     success: Schema.Boolean,
   }),
-  Rpc.make("_discard", { payload: { entry: EntryKey }, success: Schema.Boolean }),
+  // `timer` is the fingerprint of the timer that is meant.
+  Rpc.make("_discard", {
+    payload: { entry: EntryKey, timer: Schema.optionalKey(Schema.Int) },
+    success: Schema.Boolean,
+  }),
   // These two concern the messages and jobs of one actor, whose key is JSON. A purge deletes some of them.
   Rpc.make("_backlog", { payload: { actor: Schema.String }, success: Schema.Natural }).annotate(ReadOnly, true),
   Rpc.make("_purge", {

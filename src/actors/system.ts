@@ -28,6 +28,8 @@ import * as Queues from "./jobs/queues.ts"
 import { fullPageWeight, maxKeyLength } from "./limits.ts"
 import { type Now, nowOf } from "./Now.ts"
 import { type Entry, type Outbox, variantOf, withFault } from "./Outbox.ts"
+import { isReplayed } from "./replayed.ts"
+import { fingerprintOf } from "./timers.ts"
 import { type State, type Type, withSystem } from "./Type.ts"
 import { faultOf, type Receivers } from "./unreadable.ts"
 
@@ -120,9 +122,11 @@ export const handlersOf = (type: Type, receivers: Receivers): Handlers<Procedure
       const outbox = entry && retryIfReadable(receivers, state.system.outbox, entry, yield* nowOf(call), asNew)
       return outbox === undefined ? [state, false] : [withSystem(state, { outbox }), true]
     },
-    *_discard(state, { entry: key }, call) {
+    *_discard(state, { entry: key, timer }, call) {
       const entry = type.entryAt(state, key, call.partition)
       if (entry === undefined) return [state, false]
+      // An older replica does not know that field, and must reach the same outcome.
+      if (timer !== undefined && timer !== fingerprintOf(entry) && !isReplayed(call)) return [state, false]
       return [withSystem(state, { outbox: Lifecycle.discard(state.system.outbox, entry, yield* nowOf(call)) }), true]
     },
     *_backlog(state, { actor }) {

@@ -4,6 +4,7 @@
  * @module
  */
 import { Result } from "effect"
+import { crc32 } from "../internal/hashes.ts"
 import * as Table from "../model/Table.ts"
 import type { Now } from "./Now.ts"
 import * as Outbox from "./Outbox.ts"
@@ -37,3 +38,12 @@ export const park = (outbox: Outbox, timer: Outbox.Timer, error: string, now: No
   const kept = new Room(1).charge(failed, { type: timer.service, outbox, isLater: true })
   return Result.isSuccess(kept) ? Outbox.append(outbox, kept.success, now.nowMs) : undefined
 }
+
+/**
+ * Tells a timer from another of its name, since both have the same key. It stays the same while a timer repeats, or is tried again.
+ * Other entries have none.
+ */
+export const fingerprintOf = ({ dateMs, everyMs, fault, kind, payload, procedure }: Outbox.Entry): number | undefined =>
+  kind === "timer"
+    ? crc32(JSON.stringify([procedure, payload, everyMs, fault ? "stuck" : everyMs ?? dateMs]), 0)
+    : undefined

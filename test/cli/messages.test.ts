@@ -5,10 +5,24 @@ import { Context, Effect, FileSystem, Layer, References, Schema, Stdio } from "e
 import { TestConsole } from "effect/testing"
 import { Actor, Job, WebSocketClient } from "@synod/synod"
 import { TestCluster } from "@synod/synod/testing"
+import { keyOf } from "../../src/actors/Outbox.ts"
+import { fingerprintOf } from "../../src/actors/timers.ts"
 import { Json } from "../../src/cli/output.ts"
 import * as Messages from "../../src/cli/work/messages.ts"
 import type { StoreCall } from "../../src/cli/work/Store.ts"
-import { Inbox, inbox, inCluster, Refused, Room, room, run, script, textsOf } from "../actors/fixture.ts"
+import {
+  admin,
+  entries,
+  Inbox,
+  inbox,
+  inCluster,
+  Refused,
+  Room,
+  room,
+  run,
+  script,
+  textsOf,
+} from "../actors/fixture.ts"
 import { deployed } from "../serve/fixture.ts"
 import { command } from "./inProcess.ts"
 import { freePorts } from "./program.ts"
@@ -221,3 +235,19 @@ inCluster("shows the caller that a message carries", function* () {
   expect(yield* said(Messages.show(undefined, id))).toContain('caller {"Caller":"ann"}')
   expect(JSON.parse((yield* said(Messages.show(undefined, id), true))[0]!).caller).toEqual({ Caller: "ann" })
 }, { services: [room([], { provided: { Caller: Schema.String } }), inbox(() => new Refused())] })
+
+inCluster("the id of a stuck timer does not name the healthy one that has replaced it", function* () {
+  let isBroken = true
+  const tick = script(() => isBroken ? Effect.die("a bug") : Effect.void)
+  const set = run((room) => room.timer("next", { every: "1 second" }).Run(tick))
+  yield* Effect.andThen(set, Effect.sleep(1500))
+  const [[{ id }], [stuck]] = [yield* listed(), yield* entries]
+  isBroken = false
+  yield* set
+  expect((yield* said(Messages.discard(undefined, id))).join()).toContain("no message, timer or job has the id")
+  // A command that has found the entry just before.
+  expect(yield* (yield* admin)._discard({ entry: keyOf(stuck!), timer: fingerprintOf(stuck!)! })).toBe(false)
+  const [healthy] = yield* listed(true)
+  yield* Effect.sleep(2500)
+  expect((yield* said(Messages.discard(undefined, healthy.id))).join()).toContain("the timer is discarded")
+})

@@ -8,6 +8,7 @@ import { createHash } from "node:crypto"
 import { contractOf } from "../../actors/admin.ts"
 import { leaseOf } from "../../actors/jobs/Progress.ts"
 import { type Entry, keyOf, type Variant, variantOf } from "../../actors/Outbox.ts"
+import { fingerprintOf } from "../../actors/timers.ts"
 import { counted } from "../../internal/counted.ts"
 import { buckets, type Partition } from "../../model/Partition.ts"
 import type { Cursor } from "../../model/Table.ts"
@@ -89,8 +90,10 @@ const entriesOf = (types: ReadonlyArray<Keeper>, onlyFaulty: boolean): Stream.St
   })
 
 /** The key of an entry holds users' text, so an operator gets its digest. */
-const idOf = ({ entry, type }: Found): string =>
-  createHash("sha256").update(JSON.stringify([type, keyOf(entry)])).digest("hex").slice(0, 12)
+const idOf = ({ entry, type }: Found): string => {
+  const text = JSON.stringify([type, keyOf(entry)]) + (fingerprintOf(entry) ?? "")
+  return createHash("sha256").update(text).digest("hex").slice(0, 12)
+}
 
 /** A timer that has failed is tried again as a message. */
 const kinds: Record<Variant["_tag"], string> = {
@@ -262,7 +265,9 @@ export const retryAll = Effect.fnUntraced(function* (type: string) {
 /** Deletes an entry for good. */
 export const discard = Effect.fnUntraced(function* (only: string | undefined, id: string) {
   const { entry, ...keeper } = yield* find(only, id)
-  if (!(yield* (yield* clientOf(keeper))._discard({ entry: keyOf(entry) }))) return yield* gone(id)
+  const { _discard } = yield* clientOf(keeper)
+  const timer = fingerprintOf(entry)
+  if (!(yield* _discard({ entry: keyOf(entry), ...timer !== undefined && { timer } }))) return yield* gone(id)
   const more = entry.kind === "timer" && entry.everyMs !== undefined ? ", and will not repeat" : ""
   yield* print({ discarded: 1 }, `the ${kindOf(entry)} is discarded${more}`)
 })
