@@ -87,11 +87,20 @@ const take = Effect.fnUntraced(function* (step: Step, at: Mark, error: unknown, 
 
 type Dated = History & { readonly beganMs: number }
 
+/** Drops one of the marks that say the same most often. A part that has ended may say so at every later step, and must not hide another. */
+const withoutCommonest = (marks: ReadonlyArray<Mark>): ReadonlyArray<Mark> => {
+  const groups = Map.groupBy(marks, ({ refusals }) => String(refusals))
+  const commonest = groups.values().reduce((most, group) => group.length > most.length ? group : most)
+  const dropped = (commonest.length > 1 ? commonest : marks).at(-1)
+  return marks.filter((mark) => mark !== dropped)
+}
+
 /** A history with one more step. */
 const extended = ({ beganMs, marks }: Dated, mark: Mark): Dated => {
   const [earlier, recent] = Arr.splitAt([...marks, mark], Math.max(0, marks.length + 1 - recentSteps))
   const needed = earlier.filter(({ refusals, step }) => step === 0 || refusals !== undefined)
-  return { beganMs, steps: mark.step + 1, marks: [...needed.slice(0, 1 + turningSteps), ...recent] }
+  const kept = needed.length > 1 + turningSteps ? withoutCommonest(needed) : needed
+  return { beganMs, steps: mark.step + 1, marks: [...kept, ...recent] }
 }
 
 /** A Schedule that has taken some steps. */

@@ -143,6 +143,23 @@ for (const [name, processOf] of Object.entries(moves)) {
   })
 }
 
+it("a part that has ended early does not push a later turn out of the history", () => {
+  const upTo = (times: number) => Schedule.upTo(Schedule.spaced(100), { times })
+  // It asks its short part again at every step, as `Schedule.min` does in Effect 4.1.
+  const retry = Schedule.fromStep(Effect.map(
+    Effect.all([Schedule.toStep(upTo(3)), Schedule.toStep(Schedule.concat(upTo(55), upTo(65)))]),
+    ([short, long]) => (nowMs, error: Down) => Effect.andThen(Effect.ignore(short(nowMs, error)), long(nowMs, error)),
+  ))
+  const attemptsUnder = (retrying: Retry) => {
+    let attempts = 0
+    const attempt = Effect.suspend(() => ++attempts < 200 ? Effect.fail(new Down(attempts)) : Effect.void)
+    Effect.runSync(Effect.provideService(Effect.exit(retrying(attempt, retry)), Clock.Clock, clockAt(0)))
+    return attempts
+  }
+  const plain: Retry = (attempt, schedule) => Effect.retry(attempt, schedule)
+  expect([plain, asJob((attempt) => Math.floor(attempt / 25))].map(attemptsUnder)).toEqual([121, 121])
+})
+
 it("a process takes each step once, and the history stays short", () => {
   let [steps, marks] = [0, 0]
   const counting = Schedule.fromStep(
