@@ -319,3 +319,14 @@ it.each([Schema.Unknown, Schema.NullishOr(Text)])("undefined stays undefined, wh
   const decoded = provided.decode(provided.encode(Context.makeUnsafe<never>(new Map([["Caller", undefined]]))))
   expect(Context.getUnsafe(decoded as Context.Context<never>, Context.Service("Caller"))).toBeUndefined()
 })
+
+it.each<readonly [string, Fields, (id: string) => Schema.JsonObject]>([
+  ["renames", { id: callerId(Text) }, (id) => ({ id })],
+  ["nests", { user: Struct({ sub: callerId(Text) }) }, (sub) => ({ user: { sub } })],
+])("a deploy that %s the callerId refuses a repeat, although another field has changed", (_, fields, is) => {
+  const wallet = new Wallet(caller({ sub: callerId(Text), until: Text }))
+  expect(wallet.charge({ Caller: { sub: "ann", until: "noon" } })).toBe(1)
+  wallet.deploy(caller({ ...fields, until: Text }))
+  const charge = (id: string) => wallet.charge({ Caller: { ...is(id), until: "night" } })
+  expect([charge("ann"), charge("bob")]).toEqual(["CallerChanged", 2])
+})

@@ -62,13 +62,21 @@ const asSeenBy = (earlier: Caller, { form, values }: OwnCaller): Schema.JsonObje
     ? Shape.cut(values, form.all, pathsOf(values, form).difference(pathsOf(earlier.values, form)))
     : Shape.cut(values, earlier.form.all)
 
-/** Whether two callers are the same. That is "unsure" if they agree, but each has fields that the other cannot have. */
-export const compare = (earlier: Caller, now: OwnCaller): "same" | "other" | "unsure" => {
+/** The ids of two callers, in marked fields that both versions have. */
+const idsOf = (earlier: Caller, now: OwnCaller): readonly [Schema.JsonObject, Schema.JsonObject] | undefined => {
   const [before, after] = [Shape.cut(earlier.values, now.form.all), asSeenBy(earlier, now)]
   for (const id of [now.form.id, earlier.form?.id]) {
     const [was, is] = [idIn(before, id), idIn(after, id)]
-    if (was !== undefined && is !== undefined) return areEqual(was, is) ? "same" : "other"
+    if (was !== undefined && is !== undefined) return [was, is]
   }
+  return undefined
+}
+
+/** Whether two callers are the same. That is "unsure" if they agree, but each has fields that the other cannot have. */
+export const compare = (earlier: Caller, now: OwnCaller): "same" | "other" | "unsure" => {
+  const ids = idsOf(earlier, now)
+  if (ids !== undefined) return areEqual(...ids) ? "same" : "other"
+  const [before, after] = [Shape.cut(earlier.values, now.form.all), asSeenBy(earlier, now)]
   if (!areEqual(before, after)) return "other"
   return areEqual(before, earlier.values) || areEqual(after, now.values) ? "same" : "unsure"
 }
@@ -80,6 +88,13 @@ const primitivesOf = (json: Schema.Json): ReadonlyArray<Schema.Json> =>
 export const areNested = (earlier: Caller, now: Caller): boolean => {
   const [before, after] = [new Set(primitivesOf(earlier.values)), new Set(primitivesOf(now.values))]
   return before.isSubsetOf(after) || after.isSubsetOf(before)
+}
+
+/** The ids of two callers, if each has one, but in a field that the other's version lacks. */
+export const movedIdsOf = (earlier: Caller, now: OwnCaller): readonly [Caller, Caller] | undefined => {
+  const [was, is] = [idIn(earlier.values, earlier.form?.id), idIn(now.values, now.form.id)]
+  if (was === undefined || is === undefined || idsOf(earlier, now) !== undefined) return undefined
+  return [{ ...earlier, values: was }, { ...now, values: is }]
 }
 
 // ---------------------------------------------------------------------------------------------------------------------

@@ -70,6 +70,20 @@ const byValues = (
   return all.some(({ caller }, at) => at === maxComparedCallers || Form.areNested(caller, now)) ? "unsure" : undefined
 }
 
+/** If a deploy has renamed or moved the `callerId`, only its value is a guide. The other fields may change with each call. */
+const byMovedId = ({ idempotencyCache, nowMs }: Machine, shared: string, text: string, now: Form.OwnCaller): Found => {
+  const { id } = Form.parse(text)
+  if (id === undefined || now.form.id === undefined || JSON.stringify(id) === JSON.stringify(now.form.id)) {
+    return undefined
+  }
+  const all = Iterator.from(idempotencyCache.callersOf(shared, text, "", nowMs)).take(maxComparedCallers + 1)
+  const mayBeSame = all.some(({ caller }, at) => {
+    const ids = Form.movedIdsOf(caller, now)
+    return ids !== undefined && (at === maxComparedCallers || Form.areNested(...ids))
+  })
+  return mayBeSame ? "unsure" : undefined
+}
+
 /** If a deploy has changed the fields within a string, any earlier caller with this key may be the same. */
 const withinString = (
   { idempotencyCache, nowMs }: Machine,
@@ -101,7 +115,7 @@ const findEarlier = (machine: Machine, call: Call, key: Key, at: number): Found 
     const found = other === form
       ? undefined
       : underForm(machine, shared, other, now) ?? byValues(machine, shared, other, now) ??
-        withinString(machine, shared, other, now)
+        byMovedId(machine, shared, other, now) ?? withinString(machine, shared, other, now)
     if (found !== undefined) return found
   }
   return amongUnknown(machine, call, at, now)
