@@ -119,6 +119,12 @@ const checkHandlers = (
 ) => {
   const missing = rpcs.requests.keys().find((tag) => typeof handlers?.[tag] !== "function")
   if (missing !== undefined) throw new TypeError(`the actor "${name}" has no handler for "${missing}"; give it one`)
+  const namesake = jobs.find((job) =>
+    jobs.some(({ name, worker }) => name === job.name && worker.offer !== job.worker.offer)
+  )
+  if (namesake !== undefined) {
+    throw new TypeError(`the actor "${name}" uses two jobs that are named "${namesake.name}"; rename one`)
+  }
   const stray = Object.keys(onResult).find((job) => !jobs.some(({ name }) => name === job))
   if (stray === undefined) return
   throw new TypeError(

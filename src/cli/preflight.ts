@@ -5,6 +5,7 @@
  */
 import { Data, Effect, Result } from "effect"
 import { counted } from "../internal/counted.ts"
+import { messageOf } from "../internal/messageOf.ts"
 import { rest } from "../internal/time/rest.ts"
 import { Timers } from "../internal/time/Timers.ts"
 import * as Log from "../model/Log.ts"
@@ -15,14 +16,17 @@ import { ReplicatedClient } from "../replicated/client/ReplicatedClient.ts"
 import { type Finding, type Preflight, preflight } from "../replicated/machine/deploy/preflight.ts"
 import type { Room } from "../replicated/machine/deploy/room.ts"
 import { inSlices, watchdogOf } from "../replicated/replica/core.ts"
+import { lackOfLayer } from "../replicated/replica/Guards.ts"
 import type { Status } from "../replicated/wire/messages.ts"
 import { MaxMemoryBytes } from "../serve/limits.ts"
+import { singletonsOf } from "../serve/services.ts"
 import type { Access } from "./backup.ts"
 import { fetchBackup } from "./backup/fetch.ts"
 import { type Backup, decidedOf, open, ownProgram, partitionsIn, temporaryStores } from "./backup/open.ts"
 import type { Until } from "./backup/Until.ts"
 import type { ClusterAccess } from "./cluster.ts"
 import { allClusters, atPartition, hasSplit, isPartial, onlyOne } from "./deployment.ts"
+import { Extensions } from "./Extensions.ts"
 import { Logs } from "./logs.ts"
 import { print, printAll, printError } from "./output.ts"
 
@@ -65,6 +69,15 @@ const roomOf = (nodes: ReadonlyArray<Status>): Effect.Effect<Room> =>
     ),
   }))
 
+/** Fails if no node of this program could start, as far as that shows without running its Layers. */
+const checkProgram = Effect.gen(function* () {
+  const [{ services, singletons }, context] = [yield* Extensions, yield* Effect.context<never>()]
+  const catchAs = (error: unknown) => new NotChecked({ problem: messageOf(error) })
+  yield* Effect.try({ try: () => singletonsOf(services, singletons), catch: catchAs })
+  const [problem] = services.flatMap((service) => lackOfLayer(service, context) ?? [])
+  if (problem !== undefined) return yield* new NotChecked({ problem })
+})
+
 /** Holds this program's services against the data. */
 const inspect = Effect.fnUntraced(function* ({ slots, snapshot: { end, parts } }: Decided, room: Room) {
   const program = yield* Effect.mapError(ownProgram, ({ problem }) => new NotChecked({ problem }))
@@ -102,6 +115,7 @@ const explainedAt = (from: string) =>
 
 /** Checks against a backup of any kind. */
 export const ofBackup = Effect.fnUntraced(function* (from: string, until: Until | undefined) {
+  yield* checkProgram
   const explained = explainedAt(from)
   const checkOne = Effect.fnUntraced(function* (partition: number | undefined) {
     const backup = yield* explained(open(from, until, partition))
@@ -135,6 +149,7 @@ const ofRunning = Effect.fnUntraced(function* (access: Access) {
 
 /** Checks against the running cluster, one partition after the other. */
 export const ofCluster = Effect.fnUntraced(function* (access: ClusterAccess) {
+  yield* checkProgram
   const all = yield* Effect.forEach(yield* allClusters, (partition) => ofRunning({ ...access, partition }))
   if (isPartial(all.map(({ partition }) => partition))) return yield* Effect.fail(new Error(hasSplit))
   return yield* conclude(all)

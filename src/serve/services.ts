@@ -10,6 +10,7 @@ import { Election } from "../services/election/mod.ts"
 import { ProcessGroups } from "../services/groups/service.ts"
 import { KeyValue } from "../services/keyvalue/mod.ts"
 import { LockServer } from "../services/lock/mod.ts"
+import { mayBeOfActors, queueOf } from "../services/stores/queue/ofActors.ts"
 import { services as ofStores } from "../services/stores/services.ts"
 
 /** Services that a node runs. */
@@ -58,6 +59,9 @@ export const NodeServices: Context.Reference<Services> = Context.Reference<Servi
   },
 )
 
+const namesakes = (name: string): string =>
+  mayBeOfActors(name) ? `jobs are named "${name.slice(queueOf("").length)}"` : `singletons are named "${name}"`
+
 /** The singletons of a program, with those that its services bring. Services may share one, as two actors share a job. */
 export const singletonsOf = (
   services: Services,
@@ -68,7 +72,7 @@ export const singletonsOf = (
   if (brought.length === 0) return own
   const all = new Map(Object.entries({ ...own }))
   for (const [name, work] of brought) {
-    if (all.has(name) && all.get(name) !== work) throw new Error(`two singletons are named "${name}": rename one`)
+    if (all.has(name) && all.get(name) !== work) throw new Error(`two ${namesakes(name)}: rename one`)
     all.set(name, work)
   }
   return Object.fromEntries(all)

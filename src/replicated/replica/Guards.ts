@@ -71,6 +71,18 @@ const unguarded = (rpc: Rpc.AnyWithProps, isWatch: boolean): string =>
     isWatch ? "its watches have" : `procedure "${rpc._tag}" has`
   } no middleware; add one, which may let everybody in. A group's middleware covers only the procedures added before it`
 
+const unimplemented = (name: string, key: string): string =>
+  `its middleware "${key}" has no implementation; give the node ${name}.provide(layer) in place of ${name}, ` +
+  `with a Layer such as Layer.succeed(${key}, (effect, { headers }) => …)`
+
+/** Why no node with this context could start, if the service has middleware but no Layer. It builds nothing. */
+export const lackOfLayer = (service: Service.Any, context: Context.Context<never>): string | undefined => {
+  if (service.middleware !== undefined) return undefined
+  const rpcs = [...service.rpcs.requests.values().map(propsOf), watchOf(service)]
+  const lacking = rpcs.flatMap(({ middlewares }) => [...middlewares]).find(({ key }) => !context.mapUnsafe.has(key))
+  return lacking && `service "${service.name}": ${unimplemented(service.name, lacking.key)}`
+}
+
 const guardsOf = Effect.fnUntraced(function* (service: Service.Any, memo: Layer.MemoMap) {
   const { middleware: layer = Layer.empty, name, open: isOpen = false, rpcs } = service
   if (typeof isOpen !== "boolean") return yield* Effect.fail('its option "open" must be true or false')
@@ -93,12 +105,7 @@ const guardsOf = Effect.fnUntraced(function* (service: Service.Any, memo: Layer.
     const middleware: Array<RpcMiddleware.Any> = []
     for (const { key } of rpc.middlewares) {
       const found = Context.getOrUndefined(all, Context.Service<RpcMiddleware.Any>(key))
-      if (typeof found !== "function") {
-        return yield* Effect.fail(
-          `its middleware "${key}" has no implementation; give the node ${name}.provide(layer) in place of ${name}, ` +
-            `with a Layer such as Layer.succeed(${key}, (effect, { headers }) => …)`,
-        )
-      }
+      if (typeof found !== "function") return yield* Effect.fail(unimplemented(name, key))
       middleware.push(found)
     }
     const check = rpc === watch && service.mayWatch === undefined ? undefined : providedCheck
