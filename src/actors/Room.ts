@@ -153,6 +153,7 @@ export class Room {
   private readonly handled: Handled | undefined
   /** The weight of all that it has sent. */
   private sent = 0
+  private hasPassedOn = false
   /** How much it has sent to each lane, and under each name. */
   private counts: Map<string, number> | undefined
   private tiers: Map<string, Tier> | undefined
@@ -203,7 +204,7 @@ export class Room {
     if (!this.mindsLanes) return undefined
     const { actor, kind, lane } = draft
     const own = this.count(`${actor} ${kind} ${lane}`)
-    if (!isLaneFull(Table.unlocked(outbox), draft)) return undefined
+    if (!isLaneFull(Table.unlocked(outbox), draft) || this.passesOn()) return undefined
     return own > limits.maxLaneLength
       ? forGood(`one run may send at most ${limits.maxLaneLength} ${kind}s for ${lane}`)
       : `${limits.maxLaneLength} of its ${kind}s wait already for ${lane}, counting those of this run`
@@ -238,8 +239,14 @@ export class Room {
     return handled?.entry.kind === "message" && handled.entry.lane === Outbox.laneTo(handled.type, handled.entry.actor)
   }
 
-  /** A full lane refuses calls, and ends a storm. It never stops a handler that only passes its own message on. */
+  /** A full lane refuses calls, and ends a storm. */
   private get mindsLanes(): boolean {
-    return this.hops === 0 || (this.hops >= limits.stormHops && this.sent > 0)
+    return this.hops === 0 || this.hops >= limits.stormHops
+  }
+
+  /** A handler may put one entry into a full lane, in place of its own message. That lane may be waiting for this very run. */
+  private passesOn(): boolean {
+    if (this.hops === 0 || this.hasPassedOn) return false
+    return this.hasPassedOn = true
   }
 }
