@@ -71,6 +71,8 @@ export const Progress = Schema.Struct({
   /** How many attempts have begun, and how many of those were lost. */
   attempts: Schema.Natural,
   losses: Schema.Natural,
+  /** How many attempts in a row a worker has given back, because it was stopped. */
+  interruptions: Schema.optionalKey(Schema.Natural),
   /** Present from a loss until an attempt has finished. */
   isLost: Schema.optionalKey(Schema.Literal(true)),
   /** Only a suspect has it: for how long its next attempt must have a process to itself. See `Trials.ts`. */

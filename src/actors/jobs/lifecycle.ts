@@ -190,9 +190,17 @@ function* exited(type: Type, outbox: Outbox, job: Begun, now: Now): Program<Outb
   return yield* end(type, outbox, lost, failure(`the job was lost ${losses} times; ${error}`, "Lost"), now)
 }
 
+function interrupted(type: Type, outbox: Outbox, job: Begun, now: Now): Program<Outbox> {
+  const { interruptions = 0 } = job.progress
+  if (interruptions < limits.maxInterruptions) {
+    return makeReady(type, outbox, changed(job, { interruptions: interruptions + 1 }), now)
+  }
+  return lose(type, outbox, job, leaseOf(job.progress) ?? violated("a job without a lease was given back"), now)
+}
+
 /** Takes the outcome of the attempt that holds the lease. */
 export function* settle(type: Type, outbox: Outbox, job: Begun, outcome: Outcome, now: Now): Program<Outbox> {
-  const { aloneMs: _, isLost: __, ...cleared } = job.progress
+  const { aloneMs: _aloneMs, interruptions: _interruptions, isLost: _isLost, ...cleared } = job.progress
   if (cleared.stage._tag === "Stopping") return yield* end(type, outbox, job, cleared.stage.ending, now)
   switch (outcome._tag) {
     case "Ended":
@@ -203,7 +211,7 @@ export function* settle(type: Type, outbox: Outbox, job: Begun, outcome: Outcome
       return yield* pause(type, outbox, { ...readable(job), progress }, now.dateMs + outcome.pauseMs, now)
     }
     case "Interrupted":
-      return yield* makeReady(type, outbox, readable(job), now)
+      return yield* interrupted(type, outbox, readable(job), now)
     case "Exited":
       return yield* exited(type, outbox, { ...readable(job), progress: cleared }, now)
     case "Declined": {

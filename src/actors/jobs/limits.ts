@@ -14,6 +14,9 @@ export const extensionMs = { from: 6000, first: 60_000, afterLoss: 600_000 }
 /** A job that is lost this often is set aside, if its last attempt ran alone. One loss earlier, it becomes a suspect. */
 export const maxLosses = 3
 
+/** A job may be given back this often in a row. After that it may be what stops its workers, so each further time is a loss. */
+export const maxInterruptions = 10
+
 /** A job that is lost this often is set aside in any case. */
 export const maxSharedLosses = 10
 

@@ -6,12 +6,12 @@ import { workApart } from "../../../src/actors/jobs/worker.ts"
 import { TakesJobs } from "../../../src/services/workers.ts"
 import { hall, Inbox, inbox, room, run } from "../fixture.ts"
 
+const fromWithin = Effect.die("a node cannot be ended from within")
+
 /** The process in which a worker runs. */
-export const Process = Context.Reference<{ readonly name: string; readonly kill: Effect.Effect<void> }>(
+export const Process = Context.Reference<{ name: string; kill: Effect.Effect<void>; stop: Effect.Effect<void> }>(
   "test/Process",
-  {
-    defaultValue: () => ({ name: "node", kill: Effect.die("a node cannot be killed from within") }),
-  },
+  { defaultValue: () => ({ name: "node", kill: fromWithin, stop: fromWithin }) },
 )
 
 type Options = Pick<Job.Options<string, string, never, unknown>, "concurrency" | "retry" | "timeout">
@@ -88,7 +88,7 @@ export const startProcess = Effect.fnUntraced(function* (name: string, service: 
           typeof Reflect.get(clock, key) === "function" ? Reflect.get(clock, key).bind(clock) : Reflect.get(clock, key),
       }),
     ),
-    Effect.provideService(Process, { name, kill }),
+    Effect.provideService(Process, { name, kill, stop: Effect.asVoid(Effect.forkDetach(stop)) }),
     Effect.forkChild,
   )
   yield* Scope.addFinalizer(scope, Fiber.interrupt(fiber))

@@ -13,7 +13,7 @@ const ranked = (idleRank?: number) => {
   const run: typeof own.job.worker.run = (given) => {
     const rank = 2 - world.nodes++
     return own.job.worker.run(given).pipe(
-      Effect.provideService(Process, { name: `rank ${rank}`, kill: Effect.void }),
+      Effect.provideService(Process, { name: `rank ${rank}`, kill: Effect.void, stop: Effect.void }),
       Effect.provideService(TakesJobs, rank !== idleRank),
       Effect.provideService(Isolation, {
         rank: Effect.succeed(rank),

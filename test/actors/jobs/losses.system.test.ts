@@ -83,6 +83,14 @@ inCluster("a worker that stops in order frees its job at once, and that is neith
   expect([stopped.events.at(-1), yield* textsOf("ann")]).toEqual(["end a 5", ["a: done"]])
 }, { services: stoppedProgram })
 
+const signal = Effect.flatMap(Process, ({ stop }) => Effect.andThen(Effect.delay(stop, 200), Effect.never))
+const signalling = probe((text) => text === "bad" ? signal : Effect.sleep("2 seconds"))
+const signallingProgram = reporting(untaken(signalling.job))
+inCluster("a job that keeps stopping its worker in order is given up, and the one beside it ends", function* () {
+  yield* Effect.andThen(signalling.enqueue(["bad", "good"]), supervise(signallingProgram[0]))
+  expect((yield* Effect.delay(textsOf("ann"), "60 seconds")).toSorted()).toEqual(["bad: Lost", "good: done"])
+}, { services: signallingProgram })
+
 const cutOff = probe((_, attempt) => Effect.sleep(attempt === 1 ? "1 hour" : "1 second"))
 const cutProgram = reporting(untaken(cutOff.job))
 inCluster("a worker that cannot renew its lease stops its attempt before another begins", function* () {
