@@ -105,8 +105,10 @@ export const make = <const Name extends string, Payload, E, Success = void, Erro
   if (![payload, success, error].every(Schema.isSchema)) {
     throw new TypeError(`"payload", "success" and "error" of the job "${name}" must be Schemas; use Schema.Struct`)
   }
-  if (!Number.isInteger(concurrency) || concurrency < 1) {
-    throw new TypeError(`"concurrency" of the job "${name}" is ${concurrency}; use a whole number from 1 on`)
+  if (!Number.isSafeInteger(concurrency) || concurrency < 1) {
+    throw new TypeError(
+      `"concurrency" of the job "${name}" is ${concurrency}; use a whole number from 1 to 2 ** 53 - 1`,
+    )
   }
   const timeout = Duration.fromInputUnsafe(options.timeout ?? "1 minute")
   if (!Duration.isPositive(timeout)) throw new TypeError(`"timeout" of the job "${name}" must be positive`)

@@ -10,7 +10,7 @@ import { violated } from "../internal/invariant.ts"
 import * as Table from "../model/Table.ts"
 import { compare } from "../model/table/Key.ts"
 import { isLongerThan, startOf } from "../model/table/longKeys.ts"
-import type { Handlers, WhenFull } from "../replicated/ReplicatedService.ts"
+import type { Call, Handlers, WhenFull } from "../replicated/ReplicatedService.ts"
 import * as Letters from "../services/partitions/letters.ts"
 import * as OfActors from "../services/stores/queue/ofActors.ts"
 import { letIn } from "../services/stores/rows.ts"
@@ -99,6 +99,10 @@ const retryIfReadable = (
   return Table.set(outbox, withFault(entry, error.includes(fault) ? error : `${error}; at a retry, ${fault}`))
 }
 
+/** In a log of commands, an older replica does not know fingerprints, and must reach the same outcome. */
+const isAnotherTimer = (entry: Entry, fingerprint: number | undefined, call: Call): boolean =>
+  fingerprint !== undefined && fingerprint !== fingerprintOf(entry) && !isReplayed(call)
+
 export const handlersOf = (type: Type, receivers: Receivers): Handlers<Procedures, State, never> => {
   return {
     ...Jobs.handlersOf(type),
@@ -124,9 +128,7 @@ export const handlersOf = (type: Type, receivers: Receivers): Handlers<Procedure
     },
     *_discard(state, { entry: key, timer }, call) {
       const entry = type.entryAt(state, key, call.partition)
-      if (entry === undefined) return [state, false]
-      // An older replica does not know that field, and must reach the same outcome.
-      if (timer !== undefined && timer !== fingerprintOf(entry) && !isReplayed(call)) return [state, false]
+      if (entry === undefined || isAnotherTimer(entry, timer, call)) return [state, false]
       return [withSystem(state, { outbox: Lifecycle.discard(state.system.outbox, entry, yield* nowOf(call)) }), true]
     },
     *_backlog(state, { actor }) {

@@ -4,7 +4,7 @@
  * @module
  */
 import { Result } from "effect"
-import { crc32 } from "../internal/hashes.ts"
+import { ofText } from "../model/hash.ts"
 import * as Table from "../model/Table.ts"
 import type { Now } from "./Now.ts"
 import * as Outbox from "./Outbox.ts"
@@ -39,11 +39,19 @@ export const park = (outbox: Outbox, timer: Outbox.Timer, error: string, now: No
   return Result.isSuccess(kept) ? Outbox.append(outbox, kept.success, now.nowMs) : undefined
 }
 
+/** What all dates of a timer have in common. With a fractional period, rounding would change that. */
+const phaseOf = ({ dateMs, everyMs, gridMs = dateMs }: Outbox.Timer): number => {
+  if (everyMs === undefined) return dateMs
+  return Number.isInteger(everyMs) ? (gridMs % everyMs + everyMs) % everyMs : 0
+}
+
 /**
  * Tells a timer from another of its name, since both have the same key. It stays the same while a timer repeats, or is tried again.
  * Other entries have none.
  */
-export const fingerprintOf = ({ dateMs, everyMs, fault, kind, payload, procedure }: Outbox.Entry): number | undefined =>
-  kind === "timer"
-    ? crc32(JSON.stringify([procedure, payload, everyMs, fault ? "stuck" : everyMs ?? dateMs]), 0)
-    : undefined
+export const fingerprintOf = (entry: Outbox.Entry): number | undefined => {
+  const { entry: timer, _tag } = Outbox.variantOf(entry)
+  if (_tag !== "Timer") return undefined
+  const { everyMs, fault, payload, procedure } = timer
+  return ofText(JSON.stringify([procedure, payload, everyMs, fault === undefined ? phaseOf(timer) : "stuck"]))
+}

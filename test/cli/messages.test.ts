@@ -247,6 +247,9 @@ inCluster("the id of a stuck timer does not name the healthy one that has replac
   expect((yield* said(Messages.discard(undefined, id))).join()).toContain("no message, timer or job has the id")
   // A command that has found the entry just before.
   expect(yield* (yield* admin)._discard({ entry: keyOf(stuck!), timer: fingerprintOf(stuck!)! })).toBe(false)
+  const [earlier] = yield* listed(true)
+  yield* set
+  expect((yield* said(Messages.discard(undefined, earlier.id))).join()).toContain("no message, timer or job has the id")
   const [healthy] = yield* listed(true)
   yield* Effect.sleep(2500)
   expect((yield* said(Messages.discard(undefined, healthy.id))).join()).toContain("the timer is discarded")

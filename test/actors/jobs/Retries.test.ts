@@ -198,3 +198,7 @@ it("a job refuses what is no Schedule, and an invalid cron expression within one
   expect(make({ times: 3 })).toThrow('"retry" of the job "J" is no Schedule; write one, such as')
   expect(make(Schedule.upTo(Schedule.cron("61 * * * *"), { times: 3 }))).toThrow("has an invalid cron expression")
 })
+
+it("a job refuses a concurrency that no claim could carry", () => {
+  expect(() => Job.make("J", { payload: Schema.Null, concurrency: 1e20, run: () => Effect.void })).toThrow("2 ** 53")
+})
