@@ -22,6 +22,10 @@ export interface Runnable {
   readonly sender?: string | undefined
   /** Names the work that has come with it: the requests of its client, or the rows that were due at the same time. */
   readonly cohort?: string | number | undefined
+  /** Whoever has caused its row, if its service knows. */
+  readonly origin?: string | undefined
+  /** Whether it has come with the runs of many other actors. Its backlog sets this. */
+  isInCrowd?: (() => boolean) | undefined
   /** Whether it is a due row, and whether an earlier try of that was stopped. */
   readonly isDue?: boolean
   readonly isRetry?: boolean | undefined
@@ -35,6 +39,9 @@ export interface Runnable {
   readonly limitMs: number
   readonly allowance?: Allowance | undefined
 }
+
+/** Begins the name of a queue, so that a crowd waits apart from the other runs of its procedure. */
+export const crowdOf = ({ isInCrowd }: Runnable): string => isInCrowd?.() === true ? "crowd " : ""
 
 const maxNameLength = 128
 
@@ -63,6 +70,7 @@ class OfCall implements Runnable {
   readonly transaction: string | undefined
   readonly payload: Schema.Json | undefined
   readonly limitMs: number
+  isInCrowd: Runnable["isInCrowd"] = undefined
 
   constructor(procedure: Procedure, call: Call) {
     const actor = actorOf(procedure, call)

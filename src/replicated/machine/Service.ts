@@ -185,6 +185,8 @@ export interface DueCall {
   readonly allowance?: Allowance | undefined
   /** Whether its last try was stopped. */
   readonly isRetry?: boolean
+  /** Names whoever has caused it. If that has caused the rows of many owners, other rows pass those. Default: nobody. */
+  readonly origin?: string | undefined
 }
 
 /** Why the leader has given up the run of a row. */

@@ -4,8 +4,9 @@
  *
  * @module
  */
-import { bookkeeping, type Runnable } from "../../machine/Runnable.ts"
+import { bookkeeping, crowdOf, type Runnable } from "../../machine/Runnable.ts"
 import { lightMs } from "./Costs.ts"
+import { Crowds } from "./Crowds.ts"
 import { FairQueue, type Lane } from "./FairQueue.ts"
 import { batchSliceMs, type Turns } from "./Turns.ts"
 
@@ -25,7 +26,7 @@ export interface Item {
 }
 
 export interface Dependencies<A> {
-  readonly turns: Pick<Turns, "costs" | "awaitTurn" | "endTurn">
+  readonly turns: Pick<Turns, "costs" | "nowMs" | "awaitTurn" | "endTurn">
   /** Default: that of its actor. */
   readonly laneOf?: (item: A) => string
   readonly isSlow: (item: A) => boolean
@@ -44,6 +45,8 @@ export class Backlog<A extends Item> {
   /** The lanes that have had more heavy items than a slice takes. */
   private readonly long = new WeakSet<Lane<A>>()
   private blocked: Array<Lane<A>> = []
+  /** Those that have come since the queue was last empty. */
+  private crowds: Crowds | undefined
   private readonly with: Dependencies<A>
 
   constructor(dependencies: Dependencies<A>) {
@@ -54,7 +57,7 @@ export class Backlog<A extends Item> {
         // The cost of an item may be that of several light runs.
         const { costs } = dependencies.turns
         const isLight = costMs < lightMs || costs.of(runnable) < lightMs
-        return `${isLight ? "light" : "heavy"} ${costs.standingOf(runnable)} ${runnable.procedure}`
+        return `${isLight ? "light" : "heavy"} ${costs.standingOf(runnable)} ${crowdOf(runnable)}${runnable.procedure}`
       },
       costOf: ({ runnable, runs = 1 }) => {
         const ms = dependencies.turns.costs.of(runnable) || (runnable === bookkeeping ? 0 : unknownMs)
@@ -88,7 +91,11 @@ export class Backlog<A extends Item> {
 
   /** Puts items back, in front of the others of their lanes. */
   unshift(items: ReadonlyArray<A>): void {
-    for (const item of items.toReversed()) this.queue.unshift(this.laneOf(item), item)
+    for (const item of items.toReversed()) {
+      const name = this.laneOf(item)
+      if (item.runnable.isInCrowd === undefined) this.noteCrowd(item.runnable, name)
+      this.queue.unshift(name, item)
+    }
   }
 
   /** Takes the slow item that has the turn. It must run at once. */
@@ -162,10 +169,20 @@ export class Backlog<A extends Item> {
 
   private enqueue(item: A): void {
     const name = this.laneOf(item)
+    this.noteCrowd(item.runnable, name)
     this.queue.push(name, item)
     if (item.onSetAside === undefined) return
     const lane = this.queue.laneOf(name)
     if (lane?.place === undefined || this.long.has(lane)) item.onSetAside()
+  }
+
+  /** It leaves out light requests. A round of those is short, and counting would slow down each. */
+  private noteCrowd(runnable: Runnable, lane: string): void {
+    const { turns } = this.with
+    if (this.queue.size === 0) this.crowds = undefined
+    if (!runnable.isDue && turns.costs.of(runnable) < lightMs) return
+    const cameMs = runnable.isDue ? Number(runnable.cohort) : turns.nowMs()
+    runnable.isInCrowd = (this.crowds ??= new Crowds()).join(runnable, lane, cameMs)
   }
 
   /** A connection has only so many requests under way. Those of one busy actor must not keep out all others. */

@@ -3,12 +3,10 @@
  *
  * @module
  */
-import type { Runnable } from "../../machine/Runnable.ts"
+import { crowdOf, type Runnable } from "../../machine/Runnable.ts"
 import type { Costs, Named } from "./Costs.ts"
 import { type ShortTries, shortTryMs } from "./ShortTries.ts"
-
-/** Rows that are due within this time have come together. */
-const togetherMs = 100
+import { togetherMs } from "./times.ts"
 
 export class SlowLanes {
   /** The end of the slow run before a request first asked for a turn. It asks again after a short try. */
@@ -27,7 +25,7 @@ export class SlowLanes {
     if (costs.isKnownSlow(runnable)) {
       // A crowd of endless actors must not take the share of those whose runs end. Reads stay in one group, because
       // a healthy read also counts as stopped while another node runs it.
-      if (runnable.isRead || costs.wasStoppedAfter(runnable) === 0) return runnable.procedure
+      if (runnable.isRead || costs.wasStoppedAfter(runnable) === 0) return crowdOf(runnable) + runnable.procedure
       return `stopped ${runnable.isDue ? "rows" : "calls"} ${runnable.procedure}`
     }
     const kind = shortTries.isNeeded(runnable) ? "short try" : "turn"

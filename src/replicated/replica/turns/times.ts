@@ -12,3 +12,6 @@ export const lateMs = 250
 
 /** The time limit of an actor on probation. */
 export const shortMs = 50
+
+/** Runs that come or are due within this time have come together. */
+export const togetherMs = 100

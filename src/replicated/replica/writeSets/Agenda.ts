@@ -4,6 +4,7 @@
  * Usually that is the earliest row. But if that one is slow, or more are due than a slice can take, the agenda goes through
  * the due rows and sorts them into lanes, which take turns. A row that was sent joins the lane of its sender or that of its
  * receiver, whichever has more rows. So neither a burst from one actor nor one for one actor holds up any other.
+ * A burst from many actors for many others is [a crowd](../turns/Crowds.ts).
  *
  * It changes under the time limit of a batch, so it is discarded with its evaluator.
  *
@@ -87,7 +88,12 @@ export class Agenda {
     this.turns = turns
     this.paused = turns.futileRuns.paused
     this.waiting = new Backlog({
-      turns: { costs: turns.costs, awaitTurn: (ticket) => this.tickets.push(ticket), endTurn: () => turns.endTurn() },
+      turns: {
+        costs: turns.costs,
+        nowMs: () => turns.nowMs(),
+        awaitTurn: (ticket) => this.tickets.push(ticket),
+        endTurn: () => turns.endTurn(),
+      },
       laneOf: ({ lane }) => lane,
       isSlow: (stretch) =>
         stretch.lane === stretch.runnable.actor && this.rows.has(stretch.row) && this.isSlow(stretch),
@@ -345,6 +351,8 @@ export class Agenda {
       actor,
       sender,
       cohort: row.atMs,
+      origin: call?.origin && shortened(call.origin),
+      isInCrowd: undefined,
       isDue: true,
       isRetry: call === undefined ? this.turns.overruns.wasStopped(row, this.nameOf) : call.isRetry,
       limitMs: procedure?.timeLimitMs ?? defaultTimeLimitMs,

@@ -1,0 +1,42 @@
+/**
+ * Notices runs that have come as a crowd: they fill many lanes, and have one origin, or have come at the same time.
+ *
+ * Lanes take turns, so a run that comes later would wait for a whole round of those. Therefore crowds wait apart, and share the
+ * time of their procedure equally with all other runs. A run keeps its lane, and so its order.
+ *
+ * @module
+ */
+import { Recent } from "../../../internal/Recent.ts"
+import type { Runnable } from "../../machine/Runnable.ts"
+import { togetherMs } from "./times.ts"
+
+/** So many lanes are a crowd. */
+const minLanes = 16
+
+/** The most origins and times that are remembered. */
+const maxGroups = 1024
+
+type Lanes = ReadonlySet<string>
+
+const isCrowd = (lanes: Lanes | undefined): boolean => lanes?.size === minLanes
+
+const always = (): boolean => true
+
+export class Crowds {
+  private readonly groups = new Recent<Set<string>>(maxGroups)
+
+  /** Counts a run. Returns a test of whether it is in a crowd, since that may show only after further runs. */
+  join({ origin, procedure }: Runnable, lane: string, cameMs: number): () => boolean {
+    const ofOrigin = origin === undefined ? undefined : this.add(`from ${origin}`, lane)
+    // It must not make a crowd of the other runs that have come with it.
+    if (isCrowd(ofOrigin)) return always
+    const ofTime = this.add(`at ${Math.floor(cameMs / togetherMs)} ${procedure}`, lane)
+    return () => isCrowd(ofOrigin) || isCrowd(ofTime)
+  }
+
+  private add(group: string, lane: string): Lanes {
+    const lanes = this.groups.get(group) ?? new Set()
+    if (lanes.size === 0) this.groups.set(group, lanes)
+    return isCrowd(lanes) ? lanes : lanes.add(lane)
+  }
+}
