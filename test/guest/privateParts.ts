@@ -1,4 +1,5 @@
 /** A check for each private part of Effect and Deno that Synod uses. They need no test runner, so any Effect can run them. */
+import process from "node:process"
 import assert from "node:assert/strict"
 import { AsyncLocalStorage, AsyncResource, executionAsyncResource } from "node:async_hooks"
 import { Socket } from "node:net"
@@ -229,7 +230,7 @@ export const privateParts: Record<string, () => unknown> = {
   "Deno: microtasks on demand": async () => {
     const hasRun = await new Promise((resolve) =>
       setImmediate(() => {
-        queueMicrotask(() => resolve(true))
+        queueMicrotask(() => process.nextTick(() => resolve(true)))
         runMicrotasks?.()
         resolve(false)
       })

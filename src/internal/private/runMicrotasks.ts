@@ -7,7 +7,7 @@
 interface Host {
   readonly Deno?: {
     readonly internal: symbol
-    readonly [internal: symbol]: { readonly core?: { readonly runMicrotasks?: () => void } } | undefined
+    readonly [internal: symbol]: { readonly core?: { readonly runNextTicks?: () => void } } | undefined
   }
   readonly process?: { readonly _tickCallback?: () => void }
 }
@@ -15,7 +15,7 @@ interface Host {
 const global: object = globalThis
 const host: Host = global
 
-/** On Node it also runs `nextTick` callbacks. It runs no microtasks when called from one, and browsers lack it. */
+/** It also runs `nextTick` callbacks. It runs no microtasks when called from one, and browsers lack it. */
 export const runMicrotasks: (() => void) | undefined = host.Deno === undefined
   ? host.process?._tickCallback
-  : host.Deno[host.Deno.internal]?.core?.runMicrotasks
+  : host.Deno[host.Deno.internal]?.core?.runNextTicks

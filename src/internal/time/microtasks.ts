@@ -23,6 +23,9 @@ let endMs = 0
 /** How long a handler's promises may run after it has used up its own time. */
 const leftoverMs = 250
 
+/** How a chain of `nextTick` callbacks is stopped after that. */
+const chain = { limitMs: 5, maxStops: 200 }
+
 /** On Node, a `nextTick` callback throws to this caller, and leaves its context behind. From a microtask, its error takes the usual way. */
 const runAll = (): void => {
   const blame = currentBlame()
@@ -46,6 +49,14 @@ const drain = (): void => {
   state = before
 }
 
+/** A stop drops no `nextTick` callback. But it ends a chain of those if it comes between two links, so we keep stopping. */
+const endLeftovers = (): Option.Option<void> => {
+  const ended = withinMore(leftoverMs, drain)
+  let last = ended
+  for (let stops = 0; Option.isNone(last) && stops < chain.maxStops; stops++) last = withinMore(chain.limitMs, drain)
+  return ended
+}
+
 /** Runs the waiting microtasks, and then a task. Call it only where the event loop could have run them too. */
 export const isolated = (task: () => void): void => {
   if (state !== "outside") return task()
@@ -66,7 +77,7 @@ export const withPromises = <A>(limit: typeof within, limitMs: number, run: () =
   endMs = performance.now() + limitMs
   try {
     const result = limit(limitMs, run)
-    return performance.now() < endMs ? result : Option.andThen(withinMore(leftoverMs, drain), result)
+    return performance.now() < endMs ? result : Option.andThen(endLeftovers(), result)
   } finally {
     state = "isolated"
   }

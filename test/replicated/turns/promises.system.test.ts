@@ -22,6 +22,8 @@ it.each([
     harmless: "done",
     call: stopped,
     chain: stopped,
+    tick: stopped,
+    ticks: stopped,
     both: stopped,
     read: stopped,
     rerun: stopped,

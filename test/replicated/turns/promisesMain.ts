@@ -1,4 +1,5 @@
 /** Handlers that forget to await an endless async function, on real timers. It prints what has become of each. */
+import process from "node:process"
 import { Console, Effect, Layer, Schedule, Schema, Stream } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { contractOf } from "../../../src/actors/admin.ts"
@@ -17,7 +18,11 @@ const Careless = Actor.make("Careless", {
   ),
 })
 
+const tick = () => new Promise((resolve) => process.nextTick(resolve))
+
 const forget = async (key: string) => {
+  if (key === "tick") await tick()
+  while (key === "ticks") await tick()
   do await Promise.resolve()
   while (key === "awaits")
   while (key !== "harmless");
@@ -59,6 +64,8 @@ await Effect.gen(function* () {
     harmless: fateOf(at("harmless").Write()),
     call: fateOf(at("spins").Write()),
     chain: fateOf(at("awaits").Write()),
+    tick: fateOf(at("tick").Write()),
+    ticks: fateOf(at("ticks").Write()),
     both: fateOf(at("both").Write()),
     read: fateOf(at("spins").Read()),
     rerun: fateOf(Stream.runForEach(Careless.live("watched").Watch(), () => at("watched").Count())),
