@@ -13,6 +13,7 @@ import type { Deletion } from "./deletion/Deletions.ts"
 import { purge } from "./deletion/purge.ts"
 import { deliver } from "./delivery.ts"
 import * as Faults from "./faults.ts"
+import { afterStop } from "./jobs/lifecycle.ts"
 import { nowOf } from "./Now.ts"
 import * as Outbox from "./Outbox.ts"
 import { type State, type Type, withSystem } from "./Type.ts"
@@ -54,9 +55,9 @@ export const onDueOf = (type: Type): Handlers => ({
     ownersOf: ownersIn(type.contract.name),
     callOf,
     *onStop(state, entry, stop, call) {
-      return [
-        withSystem(state, { outbox: yield* Faults.stopped(state.system.outbox, entry, stop, yield* nowOf(call)) }),
-      ]
+      const now = yield* nowOf(call)
+      const outbox = yield* Faults.stopped(state.system.outbox, afterStop(entry, now), stop, now)
+      return [withSystem(state, { outbox })]
     },
   }),
   deletions: inTurns<State, Deletion>(function* (state, deletion, call) {

@@ -28,7 +28,7 @@ import { HostCommand } from "../../services/workers.ts"
 import { keptError } from "../keptError.ts"
 import { problemOfNesting } from "../nesting.ts"
 import { faultIn } from "../unreadable.ts"
-import { failure, failureOfSize } from "./failures.ts"
+import { asText, failure, failureOfSize } from "./failures.ts"
 import { Intake } from "./Intake.ts"
 import type { Lease } from "./Lease.ts"
 import { envelopeBytes, leaseMs, maxReportBytes, maxWorkerStallMs } from "./limits.ts"
@@ -125,7 +125,7 @@ type Conclusion =
   | Exclude<Outcome, { readonly _tag: "Failed" }>
   | Extract<Verdict, { readonly _tag: "Retry" }> & { readonly error: string }
 
-const ended = (ending: Ending): Conclusion => ({ _tag: "Ended", ending })
+const ended = (ending: Ending): Extract<Outcome, { readonly _tag: "Ended" }> => ({ _tag: "Ended", ending })
 
 const notBegun: Conclusion = { _tag: "Declined", fault: null }
 
@@ -286,11 +286,9 @@ export class Runner {
         if (yield* lease.report({ _tag: "Failed", error, history, pauseMs })) this.retries.keep(id, running)
       } else if (conclusion._tag === "Ended") {
         this.retries.forget(id)
-        const refusal = (problem: string): Outcome => ({
-          _tag: "Ended",
-          ending: failure(`its result was refused: ${problem}`),
-        })
+        const refusal = (problem: string): Outcome => ended(failure(`its result was refused: ${problem}`))
         yield* lease.report(conclusion).pipe(
+          Effect.catchDefect((defect) => lease.report(ended(asText(conclusion.ending, messageOf(defect))))),
           Effect.catchTag("Rejected", ({ problem }) => lease.report(refusal(problem))),
           Effect.catchDefect((defect) => lease.report(refusal(messageOf(defect)))),
         )

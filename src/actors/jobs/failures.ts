@@ -28,3 +28,9 @@ export const failureOfSize = (part: string, value: unknown, limit: number, besid
   const problem = `its ${part} takes ${bytes} bytes to send, above the limit of ${limit / 2 ** 20} MiB (${limit} bytes)`
   return failure(`${problem}; store it elsewhere, and pass a reference`, "TooLarge")
 }
+
+/** An ending that the nodes could not check. They set a text aside unread, so an operator still gets the result. */
+export const asText = ({ error, result }: Ending, problem: string): Ending => ({
+  result: JSON.stringify(`the nodes could not check the job's result: ${keptError(problem)}; it was ${result}`),
+  error,
+})

@@ -56,6 +56,10 @@ const readable = ({ fault: _, ...job }: Begun): Begun => job
 const makeStuck = (outbox: Outbox, job: Begun, fault: string, now: Now): Program<Outbox> =>
   backOff(outbox, moved(job, { _tag: "Stuck" }, now), fault, now, limits.maxStuckMs)
 
+/** An entry whose run was stopped. A job's check has not ended, so claims must neither meet it nor count it as running. */
+export const afterStop = (entry: Outbox.Entry, now: Now): Outbox.Entry =>
+  isBegun(entry) && entry.progress.stage._tag !== "Stopping" ? moved(entry, { _tag: "Stuck" }, now) : entry
+
 const sendsResult = (type: Type, job: Job): boolean => job.isAwaited === true || type.awaited.has(job.procedure)
 
 /** A result cannot be refused, so a job must not begin while its actor has no room for one. */
