@@ -4,7 +4,7 @@ import { Cause, Clock, Duration, Effect, Random, Schedule, Schema } from "effect
 import { Job } from "@synod/synod"
 import { recentSteps } from "../../../src/actors/jobs/limits.ts"
 import { History } from "../../../src/actors/jobs/Progress.ts"
-import { Retries } from "../../../src/actors/jobs/Retries.ts"
+import { Retries, type Verdict } from "../../../src/actors/jobs/Retries.ts"
 import { Dice } from "../../../src/testing/faults/Dice.ts"
 
 /** An error that no JSON could bring back. */
@@ -179,6 +179,25 @@ it.effect("the attempts of an older version count, and their taps do not run aga
     const after = (uncounted: number) => retries.decide("id", { steps: 0, marks: [], uncounted }, "down", 0)
     expect(yield* after(4)).toMatchObject({ _tag: "Retry", pause: Duration.millis(400), history: { steps: 5 } })
     expect([yield* after(5), taps]).toEqual([{ _tag: "GiveUp" }, [5]])
+  }))
+
+it.effect("after a deploy, a job stays in the part of a concat that it has reached, under the new limits", () =>
+  Effect.gen(function* () {
+    const parts = (quick: number, slow: number) =>
+      Schedule.concat(Schedule.recurs(quick), Schedule.upTo(Schedule.spaced(100), { times: slow }))
+    const pausesAfter = Effect.fnUntraced(function* (failures: number, before: Retries, after: Retries) {
+      const pauses: Array<number> = []
+      for (let history: History | null = null;;) {
+        const retries = pauses.length < failures ? before : after
+        const verdict: Verdict = yield* retries.decide("id", history, "down", 0)
+        if (verdict._tag !== "Retry") return pauses.slice(failures)
+        pauses.push(Duration.toMillis(verdict.pause))
+        history = verdict.history
+      }
+    })
+    expect(yield* pausesAfter(3, new Retries(parts(2, 2)), new Retries(parts(20, 3)))).toEqual([100, 100])
+    expect(yield* pausesAfter(3, new Retries(parts(4, 1)), new Retries(parts(5, 1)))).toEqual([0, 0, 100])
+    expect(yield* pausesAfter(3, new Retries(parts(20, 2)), new Retries(parts(1, 2)))).toEqual([100, 100])
   }))
 
 it.effect("a Schedule that dies is told from one that has ended", () =>
