@@ -58,7 +58,7 @@ export const purgeEntries = 512
 /** The longest error that is kept with a message, in UTF-16 units. */
 export const maxErrorLength = 1000
 
-/** The most that the payloads on a page of an operator's list weigh, unless it has only one. */
+/** The most that the entries on a page of an operator's list weigh, unless it has only one. */
 export const fullPageWeight = 2 ** 20
 
 /** A message looks for room in its channel after this pause, which doubles each time. From `firstRetryMs` on, it is listed. */

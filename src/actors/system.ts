@@ -3,17 +3,15 @@
  *
  * @module
  */
-import { Iterable, Option } from "effect"
 import type * as RpcGroup from "effect/rpc/RpcGroup"
 import { contains } from "../model/Partition.ts"
 import { violated } from "../internal/invariant.ts"
 import * as Table from "../model/Table.ts"
-import { compare } from "../model/table/Key.ts"
-import { isLongerThan, startOf } from "../model/table/longKeys.ts"
 import type { Call, Handlers, WhenFull } from "../replicated/ReplicatedService.ts"
 import * as Letters from "../services/partitions/letters.ts"
 import * as OfActors from "../services/stores/queue/ofActors.ts"
 import { letIn } from "../services/stores/rows.ts"
+import { abridged } from "./abridged.ts"
 import * as Admin from "./admin.ts"
 import * as Backlog from "./backlog.ts"
 import * as Channels from "./Channels.ts"
@@ -25,7 +23,7 @@ import * as Jobs from "./jobs/handlers.ts"
 import * as Lifecycle from "./jobs/lifecycle.ts"
 import * as Workers from "./jobs/procedures.ts"
 import * as Queues from "./jobs/queues.ts"
-import { fullPageWeight, maxKeyLength } from "./limits.ts"
+import { pageOf } from "./listing.ts"
 import { type Now, nowOf } from "./Now.ts"
 import { type Entry, type Outbox, variantOf, withFault } from "./Outbox.ts"
 import { isReplayed } from "./replayed.ts"
@@ -53,36 +51,6 @@ export const whenFull: WhenFull<Procedures> = {
   "~letters.Drop": letIn,
   "~letters.Lift": letIn,
   "~letters.Realign": letIn,
-}
-
-/**
- * A key may fit into no call. After a very long one, the cursor is the start of the next lane. That skips the
- * entries whose keys have the same start as the long one.
- */
-const thatFits = (
-  outbox: Outbox,
-  range: { readonly index?: "faulty"; readonly after: Table.Cursor },
-): Option.Option<Table.Cursor> => {
-  const [, last] = range.after
-  if (!isLongerThan(last, maxKeyLength)) return Option.some(range.after)
-  const starts = Iterable.map(Table.range(outbox, range), ({ actor, kind, lane }) => startOf([actor, kind, lane]))
-  return Option.map(
-    Iterable.findFirst(starts, (start) => compare(start, last) > 0),
-    (start) => [range.index === undefined ? start : true, start],
-  )
-}
-
-/** Entries come with their payloads, so a page also ends by weight. */
-const pageOf = (outbox: Outbox, paging: Table.Paging, onlyFaulty: boolean): Table.Page<Entry> => {
-  const range = onlyFaulty ? { after: paging.after, index: "faulty" } as const : { after: paging.after }
-  let limit = 0
-  let weight = 0
-  for (const { payload } of Table.range(outbox, range)) {
-    weight += payload.length
-    if (weight > fullPageWeight || ++limit === paging.limit) break
-  }
-  const page = Table.page(outbox, { ...paging, ...range, limit: Math.max(1, limit) })
-  return { ...page, next: Option.flatMap(page.next, (after) => thatFits(outbox, { ...range, after })) }
 }
 
 /** A message that this version cannot read stays aside. In its lane, it would only hold up the others. */
@@ -116,10 +84,8 @@ export const handlersOf = (type: Type, receivers: Receivers): Handlers<Procedure
     },
     *_messages(state, { onlyFaulty, ...paging }, { partition }) {
       const page = pageOf(state.system.outbox, paging, onlyFaulty)
-      return [state, {
-        ...page,
-        rows: page.rows.filter((one) => !partition?.isSweeping || type.isOwned(one, partition)),
-      }]
+      const owned = page.rows.filter((one) => !partition?.isSweeping || type.isOwned(one, partition))
+      return [state, { ...page, rows: owned.map(abridged) }]
     },
     *_retry(state, { asNew = false, entry: key }, call) {
       const entry = type.entryAt(state, key, call.partition)

@@ -6,6 +6,7 @@
 import { Result } from "effect"
 import { ofText } from "../model/hash.ts"
 import * as Table from "../model/Table.ts"
+import { abridged } from "./abridged.ts"
 import type { Now } from "./Now.ts"
 import * as Outbox from "./Outbox.ts"
 import { lackOfRoom } from "./replayed.ts"
@@ -52,6 +53,6 @@ const phaseOf = ({ dateMs, everyMs, gridMs = dateMs }: Outbox.Timer): number => 
 export const fingerprintOf = (entry: Outbox.Entry): number | undefined => {
   const { entry: timer, _tag } = Outbox.variantOf(entry)
   if (_tag !== "Timer") return undefined
-  const { everyMs, fault, payload, procedure } = timer
+  const { everyMs, fault, payload, procedure } = abridged(timer)
   return ofText(JSON.stringify([procedure, payload, everyMs, fault === undefined ? phaseOf(timer) : "stuck"]))
 }
