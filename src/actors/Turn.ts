@@ -13,7 +13,7 @@ import { open } from "../model/table/opening.ts"
 import { propsOf } from "../replicated/machine/annotations.ts"
 import { type Call, reenter } from "../replicated/ReplicatedService.ts"
 import * as SchemaCodec from "../runtime/SchemaCodec.ts"
-import { freshId } from "../services/Leases.ts"
+import { freshId, unseededId } from "../services/Leases.ts"
 import { Copies, hasMutableParts } from "./Copies.ts"
 import type { Address, Delivering, Enqueued, Message, Running } from "./Current.ts"
 import * as Deletions from "./deletion/Deletions.ts"
@@ -272,7 +272,8 @@ export class Turn implements Running {
     this.checkUse(job)
     const payload = this.textOf("the payload of a job", json)
     const { address: { name: service, text: actor }, room: { hops } } = this
-    return Effect.flatMap(Effect.zip(freshId, this.storedCaller(false)), ([id, caller]) => {
+    const drawId = isReplayed(this.info) ? freshId : unseededId
+    return Effect.flatMap(Effect.zip(drawId, this.storedCaller(false)), ([id, caller]) => {
       const lane = orderBy === undefined ? `${job}#${id}` : Outbox.laneTo(job, orderBy)
       const own = { id, isAwaited: this.type.awaited.has(job), dateMs: null, ...name !== undefined && { name } }
       return this.append({ actor, kind: "job", lane, service, procedure: job, payload, hops, ...own, ...caller })

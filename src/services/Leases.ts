@@ -21,8 +21,8 @@ const idFrom = (draw: Effect.Effect<number>): Effect.Effect<string> =>
 /** In a handler, draws a random id that nobody else has or can guess. */
 export const freshId: Effect.Effect<string> = idFrom(Random.nextInt)
 
-/** In a client, draws a random id that nobody can guess, whatever seed its program has given to `Random`. */
-export const freshClientId: Effect.Effect<string> = idFrom(
+/** Draws a random id that nobody can guess, whatever seed a client or a handler has given to `Random`. */
+export const unseededId: Effect.Effect<string> = idFrom(
   Effect.withFiber((fiber) => Effect.succeed(fiber.getRef(Entropy).nextIntUnsafe())),
 )
 

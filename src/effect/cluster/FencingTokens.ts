@@ -5,7 +5,7 @@
  */
 import { Context, Effect, Layer } from "effect"
 import { Entity, type ShardId } from "effect/cluster"
-import { freshClientId } from "../../services/Leases.ts"
+import { unseededId } from "../../services/Leases.ts"
 
 /** The tokens that this runner has been given. */
 export interface FencingTokensService {
@@ -33,5 +33,5 @@ export const fencingToken: Effect.Effect<number, never, FencingTokens | Entity.C
  * Effect builds a Layer once.
  */
 export class ThisProcess extends Context.Service<ThisProcess, string>()("@synod/synod/effect/ThisProcess") {
-  static readonly layer = Layer.effect(ThisProcess, freshClientId)
+  static readonly layer = Layer.effect(ThisProcess, unseededId)
 }

@@ -5,6 +5,7 @@
  */
 import { Clock, ConfigProvider, Context, Duration, Effect, Exit, Metric, Random } from "effect"
 import { textOfDefect } from "../../internal/messageOf.ts"
+import { Entropy } from "../../model/Entropy.ts"
 import { complete, forbidden, sealed } from "../../role/complete.ts"
 import type { Restoration } from "./Batch.ts"
 import * as ClusterVersion from "./ClusterVersion.ts"
@@ -150,9 +151,11 @@ export class EntryContext {
     const emit: Emit = (effect) => {
       if ((this.isOwnBatch || this.isReading) && !isVoid()) telemetry?.run(effect)
     }
+    const random = this.makeRandom()
     const common = sealed(standIns(emit, () => this.nextSpanId())).pipe(
       Context.add(Clock.Clock, this.makeClock()),
-      Context.add(Random.Random, this.makeRandom()),
+      Context.add(Random.Random, random),
+      Context.add(Entropy, random),
     )
     this.olderDefaults = Context.add(common, ConfigProvider.ConfigProvider, environment(telemetry))
     this.sealedDefaults = common.pipe(

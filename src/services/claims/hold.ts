@@ -6,7 +6,7 @@
 import { Clock, Deferred, Duration, Effect, Exit, Option, Schedule, Scope, Stream } from "effect"
 import type { CallError, WatchError } from "../../replicated/client/errors.ts"
 import type { Changes, WatchOptions } from "../../replicated/client/TypedClient.ts"
-import { freshClientId } from "../Leases.ts"
+import { unseededId } from "../Leases.ts"
 import { type Change, type Claimed, ofClaim, type Standing } from "./Claims.ts"
 import { type LeaseLost, lostLease } from "./handlers.ts"
 
@@ -143,7 +143,7 @@ export const hold = <E extends Tagged, R>(
 ): Effect.Effect<Holding, E | CallError | WatchError | LeaseLost, R | Scope.Scope> =>
   inOwnScope(Effect.gen(function* () {
     const { giveUp, name, timeToLive } = claiming
-    const claimed = { name, claim: yield* freshClientId }
+    const claimed = { name, claim: yield* unseededId }
     let lost = yield* Deferred.make<never, LeaseLost>()
     // There is no need to give up a claim that is lost or never existed. If giving up another one fails, its lease soon
     // ends it.
