@@ -86,7 +86,7 @@ export const post = (
   channels: Channels,
   channel: Channel,
   { fault: _fault, pauseMs: _pauseMs, tier: _tier, ...entry }: Outbox.Entry,
-  nowMs: number,
+  now: Now,
 ): Channels => {
   const last = sentSoFar(channels, channel)
   const pieces = Array.from(cut([JSON.stringify(entry)], knobs.maxLetterLength))
@@ -98,7 +98,7 @@ export const post = (
   }))
   return {
     ...channels,
-    outbox: Outbox.remove(channels.outbox, entry, nowMs),
+    outbox: Outbox.remove(channels.outbox, entry, now),
     letters: Table.setMany(channels.letters, letters),
     sent: Table.set(channels.sent, { ...last, number: last.number + pieces.length }),
   }

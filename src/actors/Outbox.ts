@@ -14,6 +14,7 @@ import { nameOfActor, shortened } from "../replicated/machine/Runnable.ts"
 import { lossOf, placeOf, Progress, turnOf, turnOfOrigin } from "./jobs/Progress.ts"
 import { keptError } from "./keptError.ts"
 import * as limits from "./limits.ts"
+import type { Now } from "./Now.ts"
 
 /**
  * A `scheduled` message joins its lane at its date. A `failed` entry has left its lane with an error, and waits for an
@@ -67,8 +68,8 @@ export const Entry = Schema.Struct({
   dueMs: Schema.NullOr(Schema.Finite),
   dateMs: Schema.NullOr(Schema.Finite),
   everyMs: Schema.optionalKey(Schema.Finite),
-  /** One of the regular dates of a repeating timer, while `dateMs` is not. */
-  gridMs: Schema.optionalKey(Schema.Finite),
+  /** A repeating timer was moved from one of its regular dates. See `grid.ts`. */
+  moved: Schema.optionalKey(Schema.Struct({ fromMs: Schema.Finite, toMs: Schema.Finite })),
   fault: Schema.optionalKey(Fault),
   /** The latest pause of a message that has found its channel full. */
   pauseMs: Schema.optionalKey(Schema.Natural),
@@ -187,6 +188,10 @@ const laneOf = ({ actor, kind, lane }: Draft) => ({ prefix: [actor, kind, lane] 
 /** The least time that an entry waits. Actors that answer each other for ever then leave the cluster nearly idle. */
 export const throttleOf = ({ hops }: Pick<Entry, "hops">): number => hops < limits.maxQuickHops ? 0 : limits.throttleMs
 
+/** The hops of an entry that waits by itself. If it has waited as long as a throttled one, its chain needs no throttle. */
+export const hopsAfter = (waitMs: number, hops: number): number =>
+  waitMs < limits.throttleMs ? hops : Math.min(hops, limits.stormHops)
+
 /** How many entries are in the lane of this one. */
 export const lengthOfLane = (outbox: Outbox, draft: Draft): number => Table.count(outbox, laneOf(draft))
 
@@ -239,14 +244,20 @@ export const append = (outbox: Outbox, draft: Draft, nowMs: number, findLast: ty
   return Table.set(outbox, { ...draft, number, dueMs: isDue ? nowMs + throttleOf(draft) : null })
 }
 
+/** When an entry is due that has just become the first of its lane. The time behind the others counts towards its throttle. */
+const dueMsOf = (entry: Entry, { isReplayed, nowMs }: Now): number => {
+  const sinceMs = isReplayed ? nowMs : Math.min(joinedMsOf(entry), nowMs)
+  return Math.max(nowMs, sinceMs + throttleOf(entry))
+}
+
 /** Removes an entry. If it was the first of its lane, the next one becomes due. */
-export const remove = (outbox: Outbox, entry: Entry, nowMs: number): Outbox => {
+export const remove = (outbox: Outbox, entry: Entry, now: Now): Outbox => {
   const rest = Table.remove(outbox, keyOf(entry))
   // Only the first of a lane is due. On disk, a search from the lane's start would read the rows that have just left it.
   const range = entry.dueMs === null ? laneOf(entry) : { ...laneOf(entry), gt: keyOf(entry) }
   const next = entry.kind === "message" || entry.kind === "job" ? Table.first(rest, range) : Option.none()
   if (Option.isNone(next) || next.value.number < entry.number) return rest
-  return Table.set(rest, { ...next.value, dueMs: nowMs + throttleOf(next.value) })
+  return Table.set(rest, { ...next.value, dueMs: dueMsOf(next.value, now) })
 }
 
 /** Notes that the handler of an entry has failed or died. */
@@ -257,7 +268,7 @@ export const withFault = (entry: Entry, error: string): Entry & Required<Pick<En
 
 /** An entry that has failed, as it is kept for an operator. */
 export const failed = (entry: Entry, error: string): Draft => {
-  const { everyMs: _everyMs, gridMs: _gridMs, ...once } = withFault(entry, error)
+  const { everyMs: _everyMs, moved: _moved, ...once } = withFault(entry, error)
   return { ...once, kind: "failed", dateMs: null }
 }
 

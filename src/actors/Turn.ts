@@ -20,12 +20,14 @@ import * as Deletions from "./deletion/Deletions.ts"
 import { checkLayout } from "./deletion/guards.ts"
 import { NewRows } from "./deletion/NewRows.ts"
 import { beginPurge } from "./deletion/purge.ts"
+import { movedTo } from "./grid.ts"
 import { cancelNamed } from "./jobs/lifecycle.ts"
 import * as limits from "./limits.ts"
 import { problemOfNesting } from "./nesting.ts"
 import { nowOf } from "./Now.ts"
 import * as Outbox from "./Outbox.ts"
-import { isReplayed, lackOfRoom } from "./replayed.ts"
+import { isReplayed } from "./replayed.ts"
+import { lackOfRoom } from "./replayedRoom.ts"
 import { Room } from "./Room.ts"
 import { type Change, ownTable, type SharedTable, type StoredRow, type Wrapping } from "./tables.ts"
 import { type Dates, datesOf } from "./timing.ts"
@@ -309,11 +311,16 @@ export class Turn implements Running {
   }
 
   /** A date that has passed counts as the next millisecond. A repeating timer still takes its later dates from it. */
-  private delayed(dates: Dates, todayMs: number): Dates & Pick<Outbox.Draft, "gridMs" | "hops"> {
-    const hops = dates.dateMs - todayMs >= limits.restMs ? 0 : this.room.hops
+  private delayed(dates: Dates, todayMs: number): Dates & Pick<Outbox.Draft, "hops" | "moved"> {
+    const hops = this.hopsAfter(dates.dateMs - todayMs)
     const dateMs = Math.max(dates.dateMs, todayMs + Math.max(1, Outbox.throttleOf({ hops })))
-    const isOffGrid = dateMs !== dates.dateMs && dates.everyMs !== undefined && !isReplayed(this.info)
-    return { ...dates, hops, dateMs, ...isOffGrid && { gridMs: dates.dateMs } }
+    const isMoved = dateMs !== dates.dateMs && !isReplayed(this.info)
+    return { ...dates, hops, ...isMoved ? movedTo(dates, dateMs) : { dateMs } }
+  }
+
+  private hopsAfter(waitMs: number): number {
+    if (waitMs >= limits.restMs) return 0
+    return isReplayed(this.info) ? this.room.hops : Outbox.hopsAfter(waitMs, this.room.hops)
   }
 
   private draftOf(message: Message): Effect.Effect<Omit<Outbox.Draft, "kind" | "lane" | "dateMs">> {

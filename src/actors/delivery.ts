@@ -53,7 +53,7 @@ function* run(type: Type, state: State, { _tag, entry }: Outbox.Variant, now: No
     const listAsFaulty = room.hasRefused ? Faults.refused : Faults.backOff
     return withSystem(state, { outbox: yield* listAsFaulty(state.system.outbox, entry, exit.defect, now) })
   }
-  const next = isTimer ? handled : change(handled, (outbox) => Outbox.remove(outbox, entry, now.nowMs))
+  const next = isTimer ? handled : change(handled, (outbox) => Outbox.remove(outbox, entry, now))
   if (exit._tag === "Success") return next
   const error = JSON.stringify(exit.error)
   const outbox = isTimer
@@ -91,7 +91,7 @@ function* forward(type: Type, state: State, entry: Outbox.Entry, channel: Channe
   }
   const refusal = Channels.refusalOf(type.contract.name, system, channel, entry)
   if (refusal !== undefined) return yield* backOff(state, entry, refusal, now)
-  return withSystem(state, Channels.post(system, channel, entry, now.nowMs))
+  return withSystem(state, Channels.post(system, channel, entry, now))
 }
 
 /** Handles an entry that is due. */

@@ -10,6 +10,7 @@ import * as Table from "../model/Table.ts"
 import type { Stop } from "../replicated/machine/Service.ts"
 import { LogTopic } from "../replicated/machine/telemetry.ts"
 import type { Program } from "../replicated/ReplicatedService.ts"
+import { movedTo } from "./grid.ts"
 import * as limits from "./limits.ts"
 import type { Now } from "./Now.ts"
 import * as Outbox from "./Outbox.ts"
@@ -17,8 +18,8 @@ import * as Outbox from "./Outbox.ts"
 /** An entry that is due again after a while. A repeating timer remembers its regular dates. */
 export const postponed = (entry: Outbox.Entry, waitMs: number, { dateMs, isReplayed, nowMs }: Now): Outbox.Entry => {
   if (entry.dateMs === null) return { ...entry, dueMs: nowMs + waitMs }
-  const grid = entry.everyMs !== undefined && !isReplayed && { gridMs: entry.gridMs ?? entry.dateMs }
-  return { ...entry, ...grid, dateMs: dateMs + waitMs }
+  if (isReplayed) return { ...entry, dateMs: dateMs + waitMs }
+  return { ...entry, ...movedTo({ ...entry, dateMs: entry.dateMs }, dateMs + waitMs) }
 }
 
 /** Lists an entry as faulty, and postpones it. */

@@ -28,7 +28,7 @@ export const laterMs = 86_400_000
 /** What a message weighs besides its texts. */
 export const entryWeight = 128
 
-/** A message that ends a chain of so many, each sent by the handler of the last, waits `throttleMs` first. */
+/** A message that ends a chain of so many, each sent by the handler of the last, waits for `throttleMs` after it is sent. */
 export const maxQuickHops = 1000
 export const throttleMs = 10
 

@@ -7,9 +7,10 @@ import { Result } from "effect"
 import { ofText } from "../model/hash.ts"
 import * as Table from "../model/Table.ts"
 import { abridged } from "./abridged.ts"
+import { regularMsOf } from "./grid.ts"
 import type { Now } from "./Now.ts"
 import * as Outbox from "./Outbox.ts"
-import { lackOfRoom } from "./replayed.ts"
+import { lackOfRoom } from "./replayedRoom.ts"
 import { Room } from "./Room.ts"
 
 type Outbox = Outbox.Outbox
@@ -18,7 +19,8 @@ type Outbox = Outbox.Outbox
 export const fired = (outbox: Outbox, due: Outbox.Timer, { dateMs }: Now): Outbox => {
   const { everyMs } = due
   if (everyMs === undefined) return Table.remove(outbox, Outbox.keyOf(due))
-  const { fault: _, gridMs = due.dateMs, ...timer } = due
+  const { fault: _fault, moved: _moved, ...timer } = due
+  const gridMs = regularMsOf(due)
   const missed = Math.max(0, Math.floor((dateMs - gridMs) / everyMs))
   return Table.set(outbox, { ...timer, hops: 0, dateMs: gridMs + (missed + 1) * everyMs })
 }
@@ -41,9 +43,10 @@ export const park = (outbox: Outbox, timer: Outbox.Timer, error: string, now: No
 }
 
 /** What all dates of a timer have in common. With a fractional period, rounding would change that. */
-const phaseOf = ({ dateMs, everyMs, gridMs = dateMs }: Outbox.Timer): number => {
+const phaseOf = (timer: Outbox.Timer): number => {
+  const { dateMs, everyMs } = timer
   if (everyMs === undefined) return dateMs
-  return Number.isInteger(everyMs) ? (gridMs % everyMs + everyMs) % everyMs : 0
+  return Number.isInteger(everyMs) ? (regularMsOf(timer) % everyMs + everyMs) % everyMs : 0
 }
 
 /**

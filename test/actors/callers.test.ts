@@ -209,7 +209,11 @@ it("preflight reads the callers of waiting messages, also of those on their way 
     provided: '{"Caller":{"name":"ann"}}',
     payload: JSON.stringify({ key: null, payload: "x".repeat(300_000) }),
   } as const
-  const channels = Channels.post(state.system, { source: 1, target: 2 }, entry, 0)
+  const channels = Channels.post(state.system, { source: 1, target: 2 }, entry, {
+    nowMs: 0,
+    dateMs: 0,
+    isReplayed: false,
+  })
   const system = { ...channels, outbox: Outbox.append(channels.outbox, entry, 0) }
   const check = (schemas: Record<string, Schema.Codec<unknown, unknown>>) =>
     [...compile(log(Named)).preflight!({ ...state, system }, new Map(Object.entries(schemas)))].join()

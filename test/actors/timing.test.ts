@@ -1,8 +1,11 @@
 /** The dates of repeating timers, and the time limits of messages. */
-import { expect } from "@effect/vitest"
+import { expect, it } from "@effect/vitest"
 import { type Duration, Effect } from "effect"
+import { Table } from "@synod/synod"
 import { busyFor, TestCluster } from "@synod/synod/testing"
-import { type Entry, keyOf } from "../../src/actors/Outbox.ts"
+import { postponed } from "../../src/actors/faults.ts"
+import { type Entry, keyOf, Outbox } from "../../src/actors/Outbox.ts"
+import { fired } from "../../src/actors/timers.ts"
 import { admin, entries, Inbox, inbox, inCluster, room, run, script, textsOf } from "./fixture.ts"
 
 inCluster("a repeating timer keeps its grid after a past date, defects and an outage", function* () {
@@ -104,4 +107,13 @@ inCluster("after an outage, a timer's message follows the scheduled ones that we
   yield* Effect.forEach(nodes, crash)
   yield* Effect.delay(Effect.forEach(nodes, restart), "3 seconds")
   expect((yield* Effect.delay(textsOf("ann"), "20 seconds")).indexOf("close")).toBe(1200)
+})
+
+it("a timer ignores the grid that an older version has kept from the timer that it replaced", () => {
+  const now = { nowMs: 0, dateMs: 0, isReplayed: false }
+  const names = { actor: "1", lane: "a", service: "Room", procedure: "Run", payload: "{}" }
+  const timer = { ...names, kind: "timer", number: 0, hops: 0, dueMs: null, dateMs: 0, everyMs: 5000 } as const
+  const replaced = { ...postponed(timer, 1000, now), kind: "timer", dateMs: 12_500 } as const
+  const [next] = Table.range(fired(Table.empty(Outbox), replaced, { ...now, dateMs: 12_500 }), {})
+  expect(next?.dateMs).toBe(17_500)
 })

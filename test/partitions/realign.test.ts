@@ -13,6 +13,8 @@ const empty: Channels.Channels = Schema.decodeUnknownSync(Schema.Struct({ ...Cha
   { letters: [], sent: [], received: [], outbox: [] },
 )
 
+const now = { nowMs: 0, dateMs: 0, isReplayed: false }
+
 /** A message with a capital letter has three pieces. */
 const post = (channels: Channels.Channels, procedure: string, times = 1) => {
   const payload = '{"a'.repeat(/[A-Z]/.test(procedure) ? times * knobs.maxLetterLength / 2 : 1)
@@ -28,15 +30,11 @@ const post = (channels: Channels.Channels, procedure: string, times = 1) => {
     dueMs: 0,
     dateMs: null,
   }
-  return Channels.post(channels, channel, entry, 0)
+  return Channels.post(channels, channel, entry, now)
 }
 
 const deliver = (sender: Channels.Channels, receiver: Channels.Channels, count = Infinity) =>
-  Channels.accept("Room", receiver, [...Table.range(sender.letters, {})].slice(0, count), all, {
-    nowMs: 0,
-    dateMs: 0,
-    isReplayed: false,
-  })[0]
+  Channels.accept("Room", receiver, [...Table.range(sender.letters, {})].slice(0, count), all, now)[0]
 
 it("every message that is still whole arrives once, and so does the next one", () => {
   const messages = [{ name: "A", from: 0, to: 3 }, { name: "b", from: 3, to: 4 }, { name: "C", from: 4, to: 7 }]

@@ -231,10 +231,11 @@ export function* settle(type: Type, outbox: Outbox, job: Begun, outcome: Outcome
 
 /** Takes a job out of its lane, and sends its result if the actor takes that. */
 export function* end(type: Type, before: Outbox, job: Job, ending: Ending | null, now: Now): Program<Outbox> {
-  const outbox = Outbox.remove(before, job, now.nowMs)
+  const outbox = Outbox.remove(before, job, now)
   if (ending === null) return outbox
   if (sendsResult(type, job)) {
-    const result = now.isReplayed ? resultOf(job, ending) : chargeResult(outbox, resultOf(job, ending))
+    const hops = Outbox.hopsAfter(now.nowMs - Outbox.joinedMsOf(job), job.hops)
+    const result = now.isReplayed ? resultOf(job, ending) : chargeResult(outbox, resultOf({ ...job, hops }, ending))
     const fault = now.isReplayed ? undefined : faultOfResult(type, job, ending)
     if (fault === undefined) return Outbox.append(outbox, result, now.nowMs)
     // In its lane, it would hold up the results of all later jobs.
@@ -286,9 +287,9 @@ export function* stop(type: Type, outbox: Outbox, job: Job, ending: Ending, now:
 }
 
 /** Removes any entry without a trace. A job goes once its attempt has stopped. */
-export const discard = (outbox: Outbox, entry: Outbox.Entry, { nowMs }: Now): Outbox => {
+export const discard = (outbox: Outbox, entry: Outbox.Entry, now: Now): Outbox => {
   const held = stopping(entry, null)
-  return held === undefined ? Outbox.remove(outbox, entry, nowMs) : Table.set(outbox, held)
+  return held === undefined ? Outbox.remove(outbox, entry, now) : Table.set(outbox, held)
 }
 
 /** Whether a job is gone as soon as its attempt has stopped. */
