@@ -6,6 +6,7 @@
 import { violated } from "../internal/invariant.ts"
 import { memoizeLast } from "../internal/memoize.ts"
 import type * as Table from "../model/Table.ts"
+import { builtIn } from "../replicated/machine/DueRows.ts"
 import { nameOfActor } from "../replicated/machine/Runnable.ts"
 import type { DueCall, DueHandler } from "../replicated/machine/Service.ts"
 import { inTurns } from "../replicated/ReplicatedService.ts"
@@ -49,7 +50,7 @@ interface Handlers {
 
 /** The handlers for the tables in `system`. */
 export const onDueOf = (type: Type): Handlers => ({
-  outbox: inTurns<State, Outbox.Entry>(function* (state, entry, call) {
+  outbox: builtIn(inTurns<State, Outbox.Entry>(function* (state, entry, call) {
     return [yield* deliver(type, state, entry, call)]
   }, {
     ownersOf: ownersIn(type.contract.name),
@@ -59,8 +60,8 @@ export const onDueOf = (type: Type): Handlers => ({
       const outbox = yield* Faults.stopped(state.system.outbox, afterStop(entry, now), stop, now)
       return [withSystem(state, { outbox })]
     },
-  }),
-  deletions: inTurns<State, Deletion>(function* (state, deletion, call) {
+  })),
+  deletions: builtIn(inTurns<State, Deletion>(function* (state, deletion, call) {
     return [purge(type, state, deletion, (yield* nowOf(call)).nowMs, call)]
-  }, { ownersOf: (actor) => [`deletion ${actor}`] }),
+  }, { ownersOf: (actor) => [`deletion ${actor}`] })),
 })

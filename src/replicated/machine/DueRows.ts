@@ -22,9 +22,12 @@ export interface DueTable {
   readonly path: ReadonlyArray<string>
   readonly handle: DueHandler<unknown, unknown, unknown>
   readonly turns: TurnOptions<unknown, unknown, unknown> | undefined
+  /** See `builtIn`. */
+  readonly isBuiltIn: boolean
 }
 
 const turnsOfHandlers = new WeakMap<object, object>()
+const builtInHandlers = new WeakSet<object>()
 
 /**
  * Lets the owners of a table's due rows take turns, so that one with many or slow rows holds up no others. The result is a
@@ -41,6 +44,12 @@ export const inTurns = <State, Row, Change = never, Used extends string = never>
   return own
 }
 
+/** Marks a result of `inTurns` as Synod's own. Its `ownersOf` and `callOf` need no time limit, and its `onStop` keeps the row. */
+export const builtIn = <Handler extends object>(handler: Handler): Handler => {
+  builtInHandlers.add(handler)
+  return handler
+}
+
 const nameOf = (root: string, path: ReadonlyArray<string>): string => [root, ...path].join(".")
 
 const hasDueRows = (part: unknown): part is TableValue =>
@@ -52,6 +61,7 @@ const tableOf = (handler: object, path: ReadonlyArray<string>): DueTable => ({
   path,
   handle: handler as DueTable["handle"],
   turns: turnsOfHandlers.get(handler) as DueTable["turns"],
+  isBuiltIn: builtInHandlers.has(handler),
 })
 
 const handlersIn = (onDue: unknown, path: ReadonlyArray<string>): ReadonlyArray<DueTable> =>

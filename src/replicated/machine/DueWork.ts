@@ -10,6 +10,7 @@ import { describeDefect } from "./EntryContext.ts"
 import { maxDueRowsPerBatch, maxRunsPerDeadline } from "./limits.ts"
 import { checkOutcome } from "./outcome.ts"
 import type { Compiled, OnDefect } from "./Procedure.ts"
+import type { Obstacle } from "./Obstacle.ts"
 import { Overrun } from "./Runnable.ts"
 import type { Body, Call, DueOutcome } from "./Service.ts"
 import type { Handled, OnCopy, State } from "./State.ts"
@@ -26,6 +27,8 @@ export interface DueService<Frame> {
   readonly overrunIn: (frame: Frame) => Overrun | undefined
   /** Whether a run's defect may be given to `onStop`. Not if it has met an obstacle, or must keep its outcome in every version. */
   readonly mayPassOn: (frame: Frame) => boolean
+  /** What a run has met that only another version can remove. A run that must keep its outcome has none. */
+  readonly lastingObstacleIn: (frame: Frame) => Obstacle | undefined
   readonly invoke: <A>(
     where: string,
     frame: Frame,
@@ -262,7 +265,7 @@ export class DueWork<Frame> {
     }
   }
 
-  /** `refusal` says why the result of its last run could not be stored. Then `onStop` runs, and not the handler. */
+  /** `refusal` says why its last run could not take effect. Then `onStop` runs, and not the handler. */
   private runRow(row: DueRow, timestamp: Timestamp, next: NextFrame<Frame>, refusal?: Overrun): void {
     const where = `${this.service.name}.${row.table.name}`
     const before = this.instance.state()
@@ -270,11 +273,11 @@ export class DueWork<Frame> {
     // Other services have just done their due work. In a cycle, that may have changed or removed the row.
     if (this.instance.state() !== before) return
     const overrun = refusal ?? this.instance.overrunIn(frame)
-    const stopped = overrun && this.rows.callOf(row)
-    const culprit = stopped ? `${stopped.service}.${stopped.procedure}` : where
     const hasOnStop = row.table.turns?.onStop !== undefined
     try {
       if (overrun !== undefined && (overrun.isUnhandled || !hasOnStop)) throw overrun
+      const stopped = overrun && this.rows.callOf(row)
+      const culprit = stopped ? `${stopped.service}.${stopped.procedure}` : where
       const given = this.instance.stateIn(frame)
       const outcome = this.handle(where, frame, (value, call) => row.handle(value, call, overrun))
       const stored = Result.try(() => this.store(row, given, outcome, timestamp, frame))
@@ -287,6 +290,10 @@ export class DueWork<Frame> {
         this.instance.onDefect(culprit, new Error(problemOf(row, overrun), { cause: overrun }))
       }
     } catch (defect) {
+      // Otherwise nothing would say why a message waits whose receiver this version cannot serve.
+      const obstacle = overrun === undefined && hasOnStop && row.table.isBuiltIn &&
+        this.instance.lastingObstacleIn(frame)
+      if (obstacle) return this.runRow(row, timestamp, next, new Overrun(obstacle.why, false))
       this.rows.skip(row, timestamp.nowMs)
       this.instance.onDefect(where, new RowDefect(this.service.name, row, defect))
     }

@@ -108,6 +108,8 @@ export class ServiceInstance {
       validateAndFreeze: (returned, frame) => this.validateAndFreeze(returned, frame),
       overrunIn: ({ overrun }) => overrun,
       mayPassOn: ({ context }) => !context.isReplayed && surroundings.obstacles.met === undefined,
+      lastingObstacleIn: ({ context }) =>
+        !context.isReplayed && surroundings.obstacles.met?.isLasting ? surroundings.obstacles.met : undefined,
       invoke: (where, frame, handle) => {
         this.use()
         return this.invoke(where, frame, (state, call) => handle(state, call))

@@ -123,6 +123,16 @@ const originOf = (seed: number, { allPropose, byzantine }: ReplicatedLogService)
   return allPropose || byzantine !== undefined ? withDepthLimit(name) : name
 }
 
+/** How the scheduler waits, measures and stops code. */
+const timingOf = (
+  timers: Timers,
+  nowMs: () => number,
+): Pick<Timers, "after"> & { nowMs: () => number; within: Timers["within"] } => ({
+  after: restsOf(timers),
+  nowMs: timers.clock ?? nowMs,
+  within: timers.within,
+})
+
 /** Makes a machine of this class, and its surroundings. They stop with the scope. */
 export const makeCore: (
   Machine: typeof StateMachine,
@@ -178,12 +188,7 @@ export const makeCore: (
       watches,
       dataVersions: new DataVersions(machine),
       budget,
-      turns: new Turns({
-        after: restsOf(timers),
-        nowMs: timers.clock ?? nowMs,
-        needsRest: needsRestIn(context),
-        crashNotes,
-      }),
+      turns: new Turns({ ...timingOf(timers, nowMs), needsRest: needsRestIn(context), crashNotes }),
       hooks: new Hooks(timers.within, nowMs),
       backlogs,
       failedRows,

@@ -320,3 +320,44 @@ it.effect.each([
     expect(ended.size).toBe(5)
     expect(lines.filter((line) => line.includes("ownersOf"))).toEqual([expect.stringContaining(String(problem))])
   }))
+
+const bugIn = (owner: unknown) => busyFor(owner === "bad" ? Infinity : 0)
+const ownersOf = (key: Table.Key) => [String(Object(key)[0])] as const
+
+const withEndless = {
+  ownersOf: { ownersOf: (key: Table.Key) => (bugIn(ownersOf(key)[0]), ownersOf(key)) },
+  callOf: { ownersOf, callOf: ({ owner }: Chore) => void bugIn(owner) },
+}
+
+for (const name of ["ownersOf", "callOf"] as const) {
+  it.effect(`an endless ${name} costs others one brief wait, and all rows run in their order`, () =>
+    Effect.gen(function* () {
+      const chores = many(200, (at) => chore("bad", `${1000 + at}`, 1))
+      const { ofCalls, ofRows } = yield* beside(chores, 5000)
+      expect(Math.max(...ofCalls, ...ofRows)).toBeLessThan(1000)
+      expect(ofCalls.filter((ms) => ms > 200).length).toBeLessThan(2)
+      const all = yield* done
+      const times = chores.map(({ id }) => all.get(id)!.atMs)
+      expect(times).toEqual(times.toSorted((a, b) => a - b))
+    }).pipe(on(serviceOf(ReplicatedService.inTurns(handle, withEndless[name])))))
+
+  it.effect(`an endless ${name} is stopped between two batches too, and the log names it`, () =>
+    Effect.gen(function* () {
+      const lines: Array<string> = []
+      const service = serviceOf(ReplicatedService.inTurns(handle, withEndless[name]))
+      const ended = yield* Effect.gen(function* () {
+        const { Add } = yield* Plain.client
+        yield* Add({ chores: many(20, (at) => chore("slow", `${at}`, 100)) })
+        // It lies before the rows that the leader has sorted into lanes.
+        yield* Effect.delay(Add({ chores: [chore("bad", "early", 1, { dueMs: -60_000 })] }), 500)
+        return yield* Effect.delay(done, "10 seconds")
+      }).pipe(
+        Effect.provide(TestCluster.layer({ services: [service], timeLimits: true })),
+        Effect.provide(Logger.layer([Logger.make(({ message }) => lines.push(String(message)))])),
+      )
+      expect(ended.size).toBe(21)
+      expect(lines.filter((line) => line.includes(name))).toEqual([
+        expect.stringMatching(/House.onDue.chores.*endless/s),
+      ])
+    }))
+}

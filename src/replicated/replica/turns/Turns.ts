@@ -21,6 +21,7 @@ import { FairQueue, type Lane } from "./FairQueue.ts"
 import { FutileRuns } from "./FutileRuns.ts"
 import { briefMs } from "./times.ts"
 import { Overruns } from "./Overruns.ts"
+import { RowHooks } from "./RowHooks.ts"
 import { ShortTries, shortTryMs } from "./ShortTries.ts"
 import { SlowLanes } from "./SlowLanes.ts"
 import { WokenRuns } from "./WokenRuns.ts"
@@ -92,6 +93,7 @@ interface Dependencies {
   /** Whether many short slices have kept the node from its sockets. Default: never. */
   readonly needsRest?: () => boolean
   readonly crashNotes?: CrashNotes | undefined
+  readonly within?: Timers["within"]
 }
 
 /** What one class has used. */
@@ -135,6 +137,7 @@ export class Turns {
   readonly wokenRuns: WokenRuns = new WokenRuns(() => this.nowMs())
   readonly overruns: Overruns
   readonly crashes: Crashes
+  readonly rowHooks: RowHooks
   /** The clock of its timers. */
   readonly nowMs: () => number
   /** Whether calls or reads wait for the log. They will need the node again in a moment. Its replica sets this. */
@@ -178,6 +181,7 @@ export class Turns {
     this.nowMs = dependencies.nowMs
     this.overruns = new Overruns(this.costs, dependencies.nowMs)
     this.crashes = new Crashes(dependencies.crashNotes, dependencies.nowMs)
+    this.rowHooks = new RowHooks(dependencies.within, dependencies.nowMs)
   }
 
   // Quick work.

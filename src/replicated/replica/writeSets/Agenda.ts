@@ -10,6 +10,7 @@
  *
  * @module
  */
+import { Result } from "effect"
 import { knobs } from "../../../internal/knobs.ts"
 import { textOf } from "../../../model/table/Key.ts"
 import { defaultTimeLimitMs } from "../../machine/annotations.ts"
@@ -17,10 +18,12 @@ import type { DueRow } from "../../machine/DueRows.ts"
 import { DueScan } from "../../machine/DueScan.ts"
 import type { LeaderEvaluator } from "../../machine/LeaderEvaluator.ts"
 import { type Runnable, shortened } from "../../machine/Runnable.ts"
+import type { DueCall } from "../../machine/Service.ts"
 import type { ServiceInstance } from "../../machine/ServiceInstance.ts"
 import { Backlog } from "../turns/Backlog.ts"
 import { lightMs } from "../turns/Costs.ts"
 import { nameOfRun } from "../turns/names.ts"
+import { StoppedHook } from "../turns/RowHooks.ts"
 import type { Ticket, Turns } from "../turns/Turns.ts"
 import { SkippedRows } from "./SkippedRows.ts"
 
@@ -75,7 +78,7 @@ export class Agenda {
   /** The long rows that an earlier evaluator has skipped, by name. */
   private readonly paused: Set<string>
   private readonly counts = new Map<string, number>()
-  private readonly faultyTables = new Set<string>()
+  private readonly faultyHooks = new Set<string>()
   /** They wait here until the time limit of the batch is over. */
   private readonly tickets: Array<Ticket> = []
   private readonly service: ServiceInstance
@@ -344,7 +347,7 @@ export class Agenda {
 
   runnableOf(row: DueRow): Runnable {
     const { actor, sender } = this.ownersOf(row)
-    const call = this.rows.callOf(row)
+    const call = this.callOf(row)
     const procedure = call && this.evaluator.services.get(call.service)?.service.procedures.get(call.procedure)
     return {
       procedure: procedure?.fullName ?? this.whereOf(row),
@@ -361,22 +364,30 @@ export class Agenda {
     }
   }
 
-  /** If its table's function fails, the row is its own owner. */
+  /** If its table's function fails, the row is its own owner. If that is not in use, all rows have one owner, and keep their order. */
   private ownersOf(row: DueRow): Pick<Runnable, "actor" | "sender"> {
-    const { key, table: { turns } } = row
-    try {
-      if (turns !== undefined) return ownersIn(turns.ownersOf(key))
-    } catch (defect) {
-      this.reportOwners(this.whereOf(row), defect)
-    }
-    return { actor: shortened(textOf(key)) }
+    const { key, table: { isBuiltIn, turns } } = row
+    if (turns === undefined) return { actor: shortened(textOf(key)) }
+    if (isBuiltIn) return ownersIn(turns.ownersOf(key))
+    const owners = this.turns.rowHooks.run(turns.ownersOf, () => ownersIn(turns.ownersOf(key)))
+    if (Result.isSuccess(owners)) return owners.success
+    this.report(`${this.whereOf(row)}, ownersOf`, owners.failure)
+    return { actor: owners.failure instanceof StoppedHook ? this.whereOf(row) : shortened(textOf(key)) }
   }
 
-  /** Each row is asked for its owners many times, so only the first defect of a table is reported. */
-  private reportOwners(where: string, defect: unknown): void {
-    if (this.faultyTables.has(where)) return
-    this.faultyTables.add(where)
-    this.evaluator.surroundings.onDefect(`${where}, ownersOf`, defect)
+  private callOf(row: DueRow): DueCall | undefined {
+    const { isBuiltIn, turns } = row.table
+    if (turns?.callOf === undefined || isBuiltIn) return this.rows.callOf(row)
+    const call = this.turns.rowHooks.run(turns.callOf, () => this.rows.callOf(row))
+    if (Result.isFailure(call)) this.report(`${this.whereOf(row)}, callOf`, call.failure)
+    return Result.getOrUndefined(call)
+  }
+
+  /** These functions are called many times for each row, so only the first defect of each is reported. */
+  private report(where: string, defect: unknown): void {
+    if (this.faultyHooks.has(where)) return
+    this.faultyHooks.add(where)
+    this.evaluator.surroundings.onDefect(where, defect)
   }
 
   private whereOf({ table }: DueRow): string {

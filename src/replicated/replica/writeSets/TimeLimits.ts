@@ -131,8 +131,10 @@ export class TimeLimits {
     const limitMs = this.limitOf(plan) - (this.hasWholeHold(evaluator, slice) ? slackMs : 0)
     const evaluation = within === undefined ? exempt(run) : Option.getOrUndefined(withPromises(within, limitMs, run))
     if (evaluation === undefined) {
+      const isOfHook = this.with.turns.rowHooks.blameStop()
       evaluator.discard()
       this.with.turns.crashes.end("stopped")
+      if (isOfHook) return tryAgain
       return this.stoppedLate(slice, limitMs) ?? this.stopped(slice, limitMs)
     }
     slice.end()
