@@ -12,6 +12,7 @@ import { violated } from "../internal/invariant.ts"
 import { knobs } from "../internal/knobs.ts"
 import { buckets, contains, type Range } from "../model/Partition.ts"
 import * as Table from "../model/Table.ts"
+import { open } from "../model/table/opening.ts"
 import {
   type Channel,
   type Correction,
@@ -81,6 +82,17 @@ export const refusalOf = (
   return holds && Holds.reasonFor(type, entry, holds)
 }
 
+/** Whether any channel has a hold. It takes no lock, and waits for no index. */
+export const hasHolds = ({ sent }: Channels): boolean =>
+  Table.size(Table.unlocked(sent)) > 0 && open(sent).isBuilt("held") &&
+  Table.count(Table.unlocked(sent), { index: "held" }) > 0
+
+/** Why the receiver wants no new message from a call. */
+export const lackOf = (type: string, channels: Channels, channel: Channel, draft: Outbox.Draft): string | undefined => {
+  const { holds } = sentSoFar({ ...channels, sent: Table.unlocked(channels.sent) }, channel)
+  return holds && Holds.lackFor(type, draft, holds)
+}
+
 /** Moves the first message of a lane into a channel. */
 export const post = (
   channels: Channels,
@@ -137,7 +149,7 @@ const shelve = (channels: Channels, letter: Letter, text: string): Channels => {
   return { ...counted(channels, letter, ""), letters: Table.set(channels.letters, shelved) }
 }
 
-type Accepted = readonly [channels: Channels, hold: Hold | undefined]
+type Accepted = readonly [channels: Channels, holds: ReadonlyArray<Hold>]
 
 /** Puts a whole message into its lane. Without room there, its last letter does not count. */
 const complete = (type: string, channels: Channels, letter: Letter, end: string, nowMs: number): Accepted => {
@@ -145,21 +157,21 @@ const complete = (type: string, channels: Channels, letter: Letter, end: string,
   const sent = decodeEntry(shelved.join("") + end)
   const draft = { ...sent, lane: sent.lane + Outbox.received, bucket: letter.target }
   const kept = Holds.admit(type, channels.outbox, draft)
-  if (kept === undefined) return [channels, undefined]
+  if (kept === undefined) return [channels, []]
   return [{
     ...counted(channels, letter, ""),
     letters: shelved.length === 0 ? channels.letters : withoutShelf(channels.letters, letter),
     outbox: Outbox.append(channels.outbox, kept.draft, nowMs),
-  }, kept.hold]
+  }, kept.holds]
 }
 
 const acceptOne = (type: string, channels: Channels, letter: Letter, { nowMs }: Now): Accepted => {
   const last = receivedOn(channels, letter)
-  if (letter.number !== last.number + 1) return [channels, undefined]
+  if (letter.number !== last.number + 1) return [channels, []]
   const text = last.partial + letter.text
   if (letter.isLast) return complete(type, channels, letter, text, nowMs)
   const isShort = text.length < maxPartialPieces * knobs.maxLetterLength
-  return [isShort ? counted(channels, letter, text) : shelve(channels, letter, text), undefined]
+  return [isShort ? counted(channels, letter, text) : shelve(channels, letter, text), []]
 }
 
 const withHolds = ({ number, source, target }: Counter, holds: ReadonlyArray<Hold>): Receipt =>
@@ -179,7 +191,7 @@ export const accept = (
   const byChannel = Object.values(Arr.groupBy(owned, ({ source, target }) => `${source} ${target}`))
   return Arr.mapAccum(byChannel, before, (channels, letters) => {
     const [after, holds] = Arr.mapAccum(letters, channels, (channels, letter) => acceptOne(type, channels, letter, now))
-    return [after, withHolds(receivedOn(after, letters[0]), holds.filter((hold) => hold !== undefined))]
+    return [after, withHolds(receivedOn(after, letters[0]), holds.flat())]
   })
 }
 

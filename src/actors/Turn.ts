@@ -14,6 +14,7 @@ import { propsOf } from "../replicated/machine/annotations.ts"
 import { type Call, reenter } from "../replicated/ReplicatedService.ts"
 import * as SchemaCodec from "../runtime/SchemaCodec.ts"
 import { freshId, unseededId } from "../services/Leases.ts"
+import * as Channels from "./Channels.ts"
 import { Copies, hasMutableParts } from "./Copies.ts"
 import type { Address, Delivering, Enqueued, Message, Running } from "./Current.ts"
 import * as Deletions from "./deletion/Deletions.ts"
@@ -359,11 +360,21 @@ export class Turn implements Running {
   private admit(draft: Outbox.Draft, isLater: boolean): Outbox.Draft {
     const { address, info, outbox, room } = this
     if (!isReplayed(info)) {
-      const admitted = room.admit(this.withOrigin(draft), { type: address.name, outbox, isLater })
+      const own = this.withOrigin(draft)
+      this.checkReceiver(own)
+      const admitted = room.admit(own, { type: address.name, outbox, isLater })
       return Result.getOrElse(admitted, (lack) => this.refuse(lack))
     }
     const lack = lackOfRoom(outbox, draft)
     return lack === undefined ? draft : this.refuse(lack)
+  }
+
+  /** Refuses a call whose message another partition does not want. */
+  private checkReceiver(draft: Outbox.Draft): void {
+    const { address, info: { partition }, state: { system }, type } = this
+    const channel = partition && draft.hops === 0 && Channels.hasHolds(system) && type.channelOf(draft, partition)
+    const lack = channel ? Channels.lackOf(address.name, system, channel, draft) : undefined
+    if (lack !== undefined) this.refuse(lack)
   }
 
   /** What an actor sends in a direct call counts against the actor at which the run began. */

@@ -15,14 +15,15 @@ import { Provided, withoutMarks } from "../replicated/machine/Provided.ts"
 import type { ProvidedByKey } from "../replicated/machine/Service.ts"
 import type { Any, Call } from "../replicated/ReplicatedService.ts"
 import * as SchemaCodec from "../runtime/SchemaCodec.ts"
+import type { Channel } from "../services/partitions/letters.ts"
 import * as Channels from "./Channels.ts"
 import type { Contract } from "./contract.ts"
 import { Deletions } from "./deletion/Deletions.ts"
 import { isReplayed } from "./replayed.ts"
 import * as StoredCallers from "./StoredCallers.ts"
 import type { Worker } from "./jobs/Work.ts"
-import { type Entry, type EntryKey, Outbox } from "./Outbox.ts"
-import { share, type Shared, type SharedTable, showing, type StoredRow, type Wrapping, wrappingOf } from "./tables.ts"
+import { type Draft, type Entry, type EntryKey, Outbox } from "./Outbox.ts"
+import { share, type Shared, type SharedTable, showing, type Wrapping, wrappingOf } from "./tables.ts"
 import type { StateIndexes } from "./types.ts"
 
 /** The part of the state that belongs to Synod. */
@@ -88,7 +89,6 @@ export class Type {
   /** The state of a service without actors. */
   readonly empty: State
   private readonly provided: Provided
-  private readonly indexes: StateIndexes<ActorKey, unknown>
 
   /** Throws if the definition is invalid. */
   constructor(
@@ -106,7 +106,6 @@ export class Type {
     this.receivers = new Map([...others, contract].map((one) => [one.name, one]))
     this.uses = new Set([...this.receivers.keys(), ...jobs.keys()])
     this.jobs = jobs
-    this.indexes = indexes
     this.layout = migrations.filter((step) => step?.table === undefined).length
     this.keyWithMarks = `${keys.shape}, with marks`
     this.awaited = new Set(awaited)
@@ -151,14 +150,16 @@ export class Type {
     )
   }
 
-  /** The place of an actor in a list. */
-  positionOf(row: StoredRow, index: string | undefined): Table.Cursor {
-    const key = rowKeyOf(this.contract.keys, row.actor)
-    if (index === undefined) return [key, key]
-    return [
-      this.indexes[index]?.(this.states.unwrap(row), row.actor) ?? violated("a listed actor is not in its index"),
-      key,
-    ]
+  /** The actor whose state is in the row with this key. */
+  actorAt(key: Table.Key): ActorKey {
+    return this.contract.keys.fromParts(typeof key === "object" ? key : [key])
+  }
+
+  /** The channel of a message for another partition. Partitions never merge, so all later ones of its lane take it too. */
+  channelOf({ actor, kind, payload, service }: Draft, own: Range): Channel | undefined {
+    const target = kind === "message" ? this.receivers.get(service)?.bucketOf(JSON.parse(payload).key) : undefined
+    if (target === undefined || contains(own, target)) return undefined
+    return { source: this.contract.bucketOf(JSON.parse(actor)), target }
   }
 
   /** The caller that an entry keeps, as JSON. `hasMiddleware` says whether the entry's procedure has any. */

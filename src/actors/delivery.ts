@@ -7,7 +7,6 @@
  * @module
  */
 import { Effect, Exit } from "effect"
-import { contains, type Range } from "../model/Partition.ts"
 import * as Table from "../model/Table.ts"
 import type * as Wire from "../replicated/wire/calls.ts"
 import { type Call, dispatch, type Program, reenter } from "../replicated/ReplicatedService.ts"
@@ -17,6 +16,7 @@ import * as ChannelTurns from "./channelTurns.ts"
 import { Current } from "./Current.ts"
 import { isOldTimer } from "./deletion/Deletions.ts"
 import * as Faults from "./faults.ts"
+import * as Holds from "./holds.ts"
 import * as Jobs from "./jobs/handlers.ts"
 import * as Lifecycle from "./jobs/lifecycle.ts"
 import * as limits from "./limits.ts"
@@ -58,22 +58,13 @@ function* run(type: Type, state: State, { _tag, entry }: Outbox.Variant, now: No
   const error = JSON.stringify(exit.error)
   const outbox = isTimer
     ? Timers.park(next.system.outbox, entry, error, now)
-    : Outbox.park(next.system.outbox, entry, error, now.nowMs)
+    : Outbox.park(next.system.outbox, Holds.afterFailure(entry), error, now.nowMs)
   if (outbox === undefined) return yield* backOff(state, entry, error, now)
   yield* Faults.warn(entry, `has failed with ${error}`)
   return withSystem(next, { outbox })
 }
 
 const misplaced = "this version expects its actor in another partition; go back to the earlier partitionKey"
-
-/** The channel of a message for another partition. Partitions never merge, so all later ones of its lane take it too. */
-const channelOf = ({ contract, receivers }: Type, entry: Outbox.Entry, own: Range): Channel | undefined => {
-  const target = entry.kind === "message"
-    ? receivers.get(entry.service)?.bucketOf(JSON.parse(entry.payload).key)
-    : undefined
-  if (target === undefined || contains(own, target)) return undefined
-  return { source: contract.bucketOf(JSON.parse(entry.actor)), target }
-}
 
 const crowded =
   'too many messages wait for other partitions; one has no room for them, or "synod partitions" shows that it is down'
@@ -112,7 +103,7 @@ export function* deliver(type: Type, state: State, entry: Outbox.Entry, call: Ca
   if (call.isFull === true && (entry.hops >= limits.maxHopsWhenFull || entry.everyMs !== undefined)) {
     return change(state, Table.set(Faults.postponed(entry, limits.fullPauseMs, now)))
   }
-  const channel = partition && channelOf(type, entry, partition)
+  const channel = partition && type.channelOf(entry, partition)
   if (channel !== undefined) return yield* forward(type, state, entry, channel, now)
   if (variant._tag !== "Job") return yield* run(type, state, variant, now, call)
   return withSystem(state, { outbox: yield* Jobs.onDue(type, state.system, variant.entry, call) })

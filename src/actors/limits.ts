@@ -80,6 +80,9 @@ export const maxFillForWindows = 4
 /** An outbox with so many times its common room takes no overflow from other partitions. */
 export const maxFillForOverflow = 8
 
+/** From this fill on, overflow that has failed holds back accepted messages too. That leaves room for the overflow of others. */
+export const maxFillForFailures = 6
+
 /** A channel keeps only its latest holds, since each message writes them again. */
 export const maxHoldsPerChannel = 64
 

@@ -1,15 +1,22 @@
 /**
- * The entries of an outbox in pages, for an operator.
+ * The pages in which a type lists its actors, and the entries of its outbox.
  *
  * @module
  */
 import { Iterable, Option } from "effect"
 import * as Table from "../model/Table.ts"
-import { compare } from "../model/table/Key.ts"
+import { type AnyRange, compare } from "../model/table/Key.ts"
 import { isLongerThan, startOf } from "../model/table/longKeys.ts"
+import { open } from "../model/table/opening.ts"
+import * as Paging from "../model/table/paging.ts"
 import { lengthOf } from "./abridged.ts"
 import { fullPageWeight, maxKeyLength } from "./limits.ts"
 import type { Entry, Outbox } from "./Outbox.ts"
+import type { State } from "./Type.ts"
+
+/** A page with the position of each actor. It reads no state, so one that the Schema refuses hides no actor. */
+export const pageOfPositions = (actors: State["actors"], query: AnyRange & Table.Paging): Table.Page<Table.Cursor> =>
+  Paging.pageOf(Iterable.map(open(actors).scan(query), ([position]) => [position, position] as const), query)
 
 /**
  * A key may fit into no call. After a very long one, the cursor is the start of the next lane. That skips the

@@ -4,6 +4,7 @@
  * @module
  */
 import type * as RpcGroup from "effect/rpc/RpcGroup"
+import type { ActorKey } from "../model/ActorKey.ts"
 import { contains } from "../model/Partition.ts"
 import { violated } from "../internal/invariant.ts"
 import * as Table from "../model/Table.ts"
@@ -23,7 +24,7 @@ import * as Jobs from "./jobs/handlers.ts"
 import * as Lifecycle from "./jobs/lifecycle.ts"
 import * as Workers from "./jobs/procedures.ts"
 import * as Queues from "./jobs/queues.ts"
-import { pageOf } from "./listing.ts"
+import { pageOf, pageOfPositions } from "./listing.ts"
 import { type Now, nowOf } from "./Now.ts"
 import { type Entry, type Outbox, variantOf, withFault } from "./Outbox.ts"
 import { isReplayed } from "./replayed.ts"
@@ -76,11 +77,10 @@ export const handlersOf = (type: Type, receivers: Receivers): Handlers<Procedure
     ...Jobs.handlersOf(type),
     ...Queues.handlersOf(type),
     *_list(state, query, { partition }) {
-      // The types of a range depend on those of its keys, which are erased here.
-      const page = Table.page(state.actors, query as Table.Query<Table.Key, Table.Indexes> & Table.Paging)
-      const rows = page.rows.filter(({ actor }) => !partition || contains(partition, type.contract.bucketOf(actor)))
-      const positions = rows.map((row) => type.positionOf(row, query.index))
-      return [state, { ...page, rows: rows.map(({ actor }) => actor), positions }]
+      const page = pageOfPositions(state.actors, query)
+      const isOwned = (actor: ActorKey) => !partition || contains(partition, type.contract.bucketOf(actor))
+      const positions = page.rows.filter(([, key]) => isOwned(type.actorAt(key)))
+      return [state, { ...page, rows: positions.map(([, key]) => type.actorAt(key)), positions }]
     },
     *_messages(state, { onlyFaulty, ...paging }, { partition }) {
       const page = pageOf(state.system.outbox, paging, onlyFaulty)

@@ -7,6 +7,7 @@ import { busyFor, Simulation, TestActor, TestCluster } from "@synod/synod/testin
 import * as Admin from "../../src/actors/admin.ts"
 import { contractOf } from "../../src/actors/contract.ts"
 import { evenStart } from "../../src/model/Partition.ts"
+import { each } from "../../src/replicated/client/partitions/each.ts"
 import { Knobs } from "../../src/testing/simulation/Knobs.ts"
 
 const outboxWeight = 100_000
@@ -19,8 +20,14 @@ const Post = Actor.make("Post", {
   key: Schema.String,
   partitionKey: (key) => key.split("/")[0]!,
   rpcs: RpcGroup.make(
-    Rpc.make("Pass", { payload: { steps: Schema.Array(Step), text: Schema.String } }),
-    Rpc.make("Delegate", { payload: { member: Schema.String, steps: Schema.Array(Step) } }),
+    Rpc.make("Pass", {
+      payload: { steps: Schema.Array(Step), text: Schema.String },
+      error: Schema.Literal("too long"),
+    }),
+    Rpc.make("Delegate", {
+      payload: { member: Schema.String, steps: Schema.Array(Step) },
+      error: Schema.Literal("too long"),
+    }),
     Rpc.make("Storm"),
     Rpc.make("Mend"),
     Rpc.make("Ponder"),
@@ -54,7 +61,8 @@ const server = Actor.implement(Post, {
   },
   handlers: {
     Order: ({ count }) => order(count),
-    *Pass({ steps: [step, ...steps] }, self) {
+    *Pass({ steps: [step, ...steps], text }, self) {
+      if (self.key.startsWith("picky") && text !== "") return yield* Effect.fail("too long" as const)
       if (self.key.startsWith("broken") && (yield* self.state) === 0) throw new Error("a bug")
       if (step === undefined) return void (yield* self.update((count) => count + 1))
       const { Pass } = Post.send(step.to, step.afterMs > 0 ? { after: step.afterMs } : undefined)
@@ -199,7 +207,7 @@ test(
 )
 
 test("a run that sends too much is refused with that limit", function* () {
-  const { message } = yield* Effect.flip(pass("ann", to("bob", { length: 2 ** 26 })))
+  const message = String(yield* Effect.flip(pass("ann", to("bob", { length: 2 ** 26 }))))
   expect(message).toContain("one run may send at most 64 Mi characters")
 })
 
@@ -272,12 +280,30 @@ test(
 test("what is held back for a full partition is listed, and arrives later, also under another leader", function* () {
   const accepted = yield* fill(() => Effect.delay(pass("eve", to(broken)), 100))
   const home = Effect.provideService(ReplicatedClient, (yield* ReplicatedClient).partitions!.home)
-  expect((yield* home(listed)).rows[0]?.fault?.error).toContain('that began at Post/"eve" wait in another partition')
+  expect((yield* home(listed)).rows[0]?.fault?.error).toContain(
+    'that began at Post/"eve" wait or are set aside in another partition',
+  )
   const cluster = yield* TestCluster
   yield* cluster.crash(yield* cluster.leader)
   yield* (yield* Post.client)(broken).Mend()
   yield* Effect.sleep("1 minute")
   expect(yield* countOf(broken)).toBe(1 + accepted)
+}, 2)
+
+const picky = find("picky", (bucket) => bucket >= 128)
+
+test("messages that are set aside in another partition refuse new calls, and hold back no accepted one", function* () {
+  const accepted = yield* fill(() => Effect.delay(pass("eve", to(picky, { count: 2 })), 10))
+  yield* pass(find("twin", (bucket) => bucket === bucketOf("eve")), to(picky, { length: 0 }))
+  yield* Effect.sleep("2 minutes")
+  expect(yield* countOf(picky)).toBe(1)
+  const faulty = (yield* each(() => listed)).flatMap(({ rows }) => rows)
+  expect(faulty.map(({ kind }) => kind)).toEqual(Array(2 * accepted).fill("failed"))
+  expect(String(yield* Effect.flip(pass("eve", to(picky))))).toContain("are set aside in another partition")
+
+  yield* each(() => Effect.flatMap(Admin.contractOf("Post").client, (at) => at._purge({ actor: '"eve"' })))
+  yield* Effect.delay(pass("eve", to(picky, { length: 0 })), "10 seconds")
+  expect(yield* Effect.delay(countOf(picky), "2 seconds")).toBe(2)
 }, 2)
 
 test("two full partitions that pass messages back and forth never wait for each other", function* () {

@@ -5,7 +5,6 @@
  */
 import { Option, Schema } from "effect"
 import { type AnyRange, Cursor, sideOf } from "./Key.ts"
-import type { Placed } from "./value.ts"
 
 export type { Cursor }
 
@@ -45,15 +44,15 @@ export const Page = <Row extends Schema.Constraint>(row: Row): PageSchema<Row> =
 const maxGrowth = 4
 
 /** Takes a page from the rows of a range. */
-export const pageOf = (
-  placed: Iterable<Placed>,
+export const pageOf = <Row>(
+  placed: Iterable<readonly [Cursor, Row]>,
   { index, limit, reverse, until }: AnyRange & Paging,
-): Page<unknown> => {
+): Page<Row> => {
   if (!Number.isInteger(limit) || limit < 1) {
     throw new RangeError(`the limit of a page is ${limit}; use a whole number from 1 on`)
   }
   const [beyond, most] = [until && sideOf({ index, reverse, after: until }), until ? maxGrowth * limit : limit]
-  const [positions, rows]: [Array<Cursor>, Array<unknown>] = [[], []]
+  const [positions, rows]: [Array<Cursor>, Array<Row>] = [[], []]
   let next: Cursor | undefined
   for (const [position, row] of placed) {
     if (beyond?.(...position) === 0) break

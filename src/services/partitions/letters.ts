@@ -26,6 +26,8 @@ export const Hold = Schema.Struct({
   account: Schema.Literals(["origin", "sender", "receiver"]),
   name: Schema.String,
   hops: Schema.Natural,
+  /** Then the sender refuses new messages instead, and passes on those that it has accepted. */
+  refuses: Schema.optionalKey(Schema.Literal(true)),
 })
 export type Hold = typeof Hold.Type
 
