@@ -43,7 +43,7 @@ import { MemoryBudget } from "./MemoryBudget.ts"
 import type { Options } from "./options.ts"
 import { TrafficMeter } from "./TrafficMeter.ts"
 import { Hooks } from "./turns/Hooks.ts"
-import { sliceMs, Turns } from "./turns/Turns.ts"
+import { sliceMs, type Timing, Turns } from "./turns/Turns.ts"
 import { Watches } from "./Watches.ts"
 
 /** The class of a replica's state machine. A simulation provides a subclass, which notes what the machine does. */
@@ -123,11 +123,7 @@ const originOf = (seed: number, { allPropose, byzantine }: ReplicatedLogService)
   return allPropose || byzantine !== undefined ? withDepthLimit(name) : name
 }
 
-/** How the scheduler waits, measures and stops code. */
-const timingOf = (
-  timers: Timers,
-  nowMs: () => number,
-): Pick<Timers, "after"> & { nowMs: () => number; within: Timers["within"] } => ({
+const timingOf = (timers: Timers, nowMs: () => number): Timing => ({
   after: restsOf(timers),
   nowMs: timers.clock ?? nowMs,
   within: timers.within,

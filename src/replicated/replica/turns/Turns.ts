@@ -87,13 +87,17 @@ export interface Ticket {
   readonly offer: () => boolean
 }
 
-interface Dependencies {
+/** How the scheduler waits, measures and stops code. */
+export interface Timing {
   readonly after: Timers["after"]
   readonly nowMs: () => number
+  readonly within?: Timers["within"]
+}
+
+interface Dependencies extends Timing {
   /** Whether many short slices have kept the node from its sockets. Default: never. */
   readonly needsRest?: () => boolean
   readonly crashNotes?: CrashNotes | undefined
-  readonly within?: Timers["within"]
 }
 
 /** What one class has used. */
