@@ -253,11 +253,12 @@ const dueMsOf = (entry: Entry, { isReplayed, nowMs }: Now): number => {
 /** Removes an entry. If it was the first of its lane, the next one becomes due. */
 export const remove = (outbox: Outbox, entry: Entry, now: Now): Outbox => {
   const rest = Table.remove(outbox, keyOf(entry))
-  // Only the first of a lane is due. On disk, a search from the lane's start would read the rows that have just left it.
-  const range = entry.dueMs === null ? laneOf(entry) : { ...laneOf(entry), gt: keyOf(entry) }
-  const next = entry.kind === "message" || entry.kind === "job" ? Table.first(rest, range) : Option.none()
-  if (Option.isNone(next) || next.value.number < entry.number) return rest
-  return Table.set(rest, { ...next.value, dueMs: dueMsOf(next.value, now) })
+  if (entry.kind !== "message" && entry.kind !== "job") return rest
+  // Only the first of a lane is due. A lock on a running job would cost it its lease, and its end must wait for this entry anyway.
+  if (entry.dueMs === null && !isFirst(now.isReplayed ? outbox : Table.unlocked(outbox), entry)) return rest
+  // On disk, a search from the lane's start would read the rows that have just left it.
+  const next = Table.first(rest, { ...laneOf(entry), gt: keyOf(entry) })
+  return Option.isNone(next) ? rest : Table.set(rest, { ...next.value, dueMs: dueMsOf(next.value, now) })
 }
 
 /** Notes that the handler of an entry has failed or died. */

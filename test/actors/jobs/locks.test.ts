@@ -57,3 +57,17 @@ for (const [what, lock] of Object.entries(locking)) {
     expect([(yield* Effect.delay(textsOf("ann"), "17 seconds")).length, many.seen.most]).toEqual([9, 2])
   }, { services: [room([many.job], { onResult: { Probe } }), inbox()] })
 }
+
+const ahead = probe((text) => Effect.sleep(text === "long" ? "17 seconds" : 0))
+inCluster("a running job keeps its lease while a transaction cancels one behind it", function* () {
+  yield* Effect.andThen(ahead.enqueue(["long", "cancelled", "last"], { orderBy: 1 }), Effect.sleep(100))
+  yield* Effect.andThen(keptOpen(run(() => ahead.job.cancel("cancelled"))), Effect.sleep("2 seconds"))
+  expect(ahead.events).toEqual(["begin long 1", "end long 1", "begin last 1", "end last 1"])
+}, { services: reporting(ahead.job) })
+
+const brief = probe((text) => Effect.sleep(text === "short" ? 500 : 0))
+inCluster("a lane goes on if its first job ends while a transaction cancels the second", function* () {
+  yield* Effect.andThen(brief.enqueue(["short", "cancelled", "last"], { orderBy: 1 }), Effect.sleep(100))
+  yield* Effect.andThen(keptOpen(run(() => brief.job.cancel("cancelled"))), Effect.sleep("2 seconds"))
+  expect(brief.events).toEqual(["begin short 1", "end short 1", "begin last 1", "end last 1"])
+}, { services: [room([brief.job]), inbox()] })
