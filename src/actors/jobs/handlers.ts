@@ -3,14 +3,14 @@
  *
  * @module
  */
-import { Option } from "effect"
+import { Iterable, Option } from "effect"
 import * as Table from "../../model/Table.ts"
 import type { Call, Handlers, Program } from "../../replicated/ReplicatedService.ts"
 import { freshId } from "../../services/Leases.ts"
 import { queueOf } from "../../services/stores/queue/ofActors.ts"
 import { countFailure } from "../../services/stores/queue/service.ts"
 import { maxKeyLength } from "../limits.ts"
-import { nowOf } from "../Now.ts"
+import { type Now, nowOf } from "../Now.ts"
 import * as Outbox from "../Outbox.ts"
 import { type State, type System, type Type, withSystem } from "../Type.ts"
 import * as Legacy from "./legacy.ts"
@@ -18,7 +18,7 @@ import * as Lifecycle from "./lifecycle.ts"
 import { fullClaimLength, maxInlineLength, maxJobsPerCall, pieceLength } from "./limits.ts"
 import type { Claim, Claimed, Held, Procedures } from "./procedures.ts"
 import { ageAbove, leaseOf } from "./Progress.ts"
-import { demandOf, firstIn, lineOfSuspects, nextIn, type Standing } from "./turns.ts"
+import { demandOf, inLine, lineOfSuspects, nextIn, type Standing } from "./turns.ts"
 
 type Outbox = Outbox.Outbox
 
@@ -36,14 +36,18 @@ export function* onDue(type: Type, system: System, job: Outbox.Job, call: Call):
     (yield* Lifecycle.advance(type, outbox, Lifecycle.begun(job, now), partitionOf(call), now))
 }
 
-/** A pause ends at a date. Its entry is due by the service's time, which is late after all nodes were down. */
-function* endPauses(type: Type, before: Outbox, job: string, call: Call): Program<Outbox> {
-  const now = yield* nowOf(call)
+/**
+ * A pause ends at a date. Its entry is due by the service's time, which is late after all nodes were down. This only makes such
+ * entries due, so the check of each payload is a run of its own.
+ */
+const endPauses = (before: Outbox, job: string, call: Call, { dateMs, nowMs }: Now): Outbox => {
   let outbox = before
-  for (let count = 0; count < maxJobsPerCall; count++) {
-    const paused = firstIn(outbox, job, "paused")
-    if (paused === undefined || paused.progress.sinceMs > now.dateMs || !isFreeIn(call)(paused)) break
-    outbox = yield* Lifecycle.makeReady(type, outbox, paused, now)
+  let length = 0
+  for (const paused of Iterable.take(inLine(before, job, "paused"), maxJobsPerCall)) {
+    if (paused.progress.sinceMs > dateMs || length > fullClaimLength) break
+    const isLate = paused.dueMs !== null && paused.dueMs > nowMs
+    if (isLate && isFreeIn(call)(paused)) outbox = Table.set(outbox, { ...paused, dueMs: nowMs })
+    length += paused.payload.length
   }
   return outbox
 }
@@ -94,7 +98,7 @@ function* passOver(type: Type, outbox: Outbox, job: Lifecycle.Begun, call: Call)
 }
 
 function* claim(type: Type, before: Outbox, asked: Claim, call: Call) {
-  let outbox = yield* endPauses(type, before, asked.job, call)
+  let outbox = endPauses(before, asked.job, call, yield* nowOf(call))
   let standing: Standing = asked
   let length = 0
   const room = roomFor(outbox, asked, call)
@@ -107,9 +111,10 @@ function* claim(type: Type, before: Outbox, asked: Claim, call: Call) {
     const next = nextIn(outbox, asked.job, line, standing, isFree)
     if (next === undefined) break
     const [job, afterwards] = next
-    if (jobs.length > 0 && length + job.payload.length > fullClaimLength) break
+    if (length > 0 && length + job.payload.length > fullClaimLength) break
     standing = afterwards
     const passed = yield* passOver(type, outbox, job, call)
+    if (passed !== outbox) length += job.payload.length
     if (passed !== undefined) {
       outbox = passed
       continue
@@ -117,7 +122,6 @@ function* claim(type: Type, before: Outbox, asked: Claim, call: Call) {
     const begun = yield* beginAttempt(outbox, job, asked, call)
     outbox = begun.outbox
     jobs.push(begun.claimed)
-    length += job.payload.length
   }
   const { after, origins } = standing
   // The next claim must fit into a call, whatever the length of that key.

@@ -23,13 +23,14 @@ const index = "jobRounds"
 
 const searched = (outbox: Outbox): Outbox => Table.unlocked(ofBegunJobs(outbox))
 
-const begunIn = (found: Option.Option<Entry>): Begun | undefined => {
-  const entry = Option.getOrUndefined(found)
-  return entry === undefined || isBegun(entry) ? entry : violated("an entry that is no job stands in a line of jobs")
-}
+const asBegun = (entry: Entry): Begun =>
+  isBegun(entry) ? entry : violated("an entry that is no job stands in a line of jobs")
+
+const begunIn = (found: Option.Option<Entry>): Begun | undefined =>
+  Option.isSome(found) ? asBegun(found.value) : undefined
 
 /** The first job in a line, of an actor after a given one. */
-export const firstIn = (outbox: Outbox, job: string, line: Line, after?: string): Begun | undefined =>
+const firstIn = (outbox: Outbox, job: string, line: Line, after?: string): Begun | undefined =>
   begunIn(
     Table.first(searched(outbox), {
       index,
@@ -37,6 +38,11 @@ export const firstIn = (outbox: Outbox, job: string, line: Line, after?: string)
       gt: after === undefined ? undefined : [job, line, positionOf(after)],
     }),
   )
+
+/** All jobs in a line. */
+export function* inLine(outbox: Outbox, job: string, line: Line): Generator<Begun> {
+  for (const entry of Table.range(searched(outbox), { index, prefix: [job, line] })) yield asBegun(entry)
+}
 
 /** The first job of each owner, once round from an owner on. */
 function* round(
