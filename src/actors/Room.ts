@@ -122,9 +122,13 @@ export const chargeResult = (outbox: Outbox.Outbox, result: Outbox.Draft): Outbo
 const isLaneFull = (outbox: Outbox.Outbox, draft: Outbox.Draft): boolean =>
   Table.size(outbox) >= limits.maxLaneLength && Outbox.isLaneFull(outbox, draft)
 
-const isNameFull = (outbox: Outbox.Outbox, { actor, name, procedure }: Outbox.Draft): boolean =>
+/** How many jobs like this one can share a name. An index can count them, but not weigh them. */
+const mostPerName = (draft: Outbox.Draft): number =>
+  Math.min(limits.maxJobsPerName, 1 + Math.floor(limits.maxWeightPerName / Outbox.weightOf(draft)))
+
+const isNameFull = (outbox: Outbox.Outbox, { actor, name, procedure }: Outbox.Draft, most: number): boolean =>
   name !== undefined && Outbox.isBuilt(outbox, "jobNames") &&
-  Table.count(Table.unlocked(outbox), { index: "jobNames", equals: [actor, procedure, name] }) >= limits.maxJobsPerName
+  Table.count(Table.unlocked(outbox), { index: "jobNames", equals: [actor, procedure, name] }) >= most
 
 /** Where an entry is headed. */
 export interface Place {
@@ -214,10 +218,12 @@ export class Room {
     const { actor, name, procedure } = draft
     if (name === undefined) return undefined
     const own = this.count(`${actor} ${procedure} named ${name}`)
-    if (!isNameFull(outbox, draft)) return undefined
-    return own > limits.maxJobsPerName
-      ? forGood(`one run may give the name "${name}" to at most ${limits.maxJobsPerName} jobs`)
-      : `${limits.maxJobsPerName} of its jobs have the name "${name}", counting those of this run`
+    const most = mostPerName(draft)
+    if (!isNameFull(outbox, draft, most)) return undefined
+    const ofSize = most < limits.maxJobsPerName ? " of this size" : ""
+    return own > most
+      ? forGood(`one run may give the name "${name}" to at most ${most} jobs${ofSize}`)
+      : `only ${most} of its jobs${ofSize} can have the name "${name}", counting those of this run`
   }
 
   private count(group: string): number {

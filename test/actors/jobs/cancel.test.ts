@@ -2,7 +2,7 @@
 import { expect, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { TestActor } from "@synod/synod/testing"
-import { maxJobsPerName } from "../../../src/actors/limits.ts"
+import { maxJobsPerName, maxWeightPerName } from "../../../src/actors/limits.ts"
 import { keyOf } from "../../../src/actors/Outbox.ts"
 import * as Queues from "../../../src/services/stores/queue/all.ts"
 import { admin, entries, hall, inbox, inCluster, room, run, textsOf } from "../fixture.ts"
@@ -99,3 +99,14 @@ inCluster("a job that was set aside leaves its name to later ones", function* ()
   yield* dying.enqueue(Array(1000).fill("a"), { orderBy: 1 })
   expect(yield* Effect.flip(dying.enqueue(Array(1000).fill("a")))).toMatchObject({ code: "NoRoom" })
 }, { services: [room([dying.job]), inbox()] })
+
+const heavy = probe(() => Effect.void)
+inCluster("fewer jobs can share a name if they are large", function* () {
+  const enqueue = (count: number) => heavy.enqueue(Array(count).fill("x".repeat(maxWeightPerName / 4)), { name: "big" })
+  expect((yield* Effect.flip(enqueue(5))).message).toContain("will not help")
+  yield* enqueue(4)
+  expect(yield* Effect.flip(enqueue(1))).toMatchObject({
+    code: "NoRoom",
+    message: expect.stringContaining('name "big"'),
+  })
+}, { services: reporting(untaken(heavy.job)) })
