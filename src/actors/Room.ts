@@ -10,7 +10,7 @@
  *
  * @module
  */
-import { Option, Result } from "effect"
+import { Number, Option, Result } from "effect"
 import { knobs } from "../internal/knobs.ts"
 import * as Table from "../model/Table.ts"
 import * as limits from "./limits.ts"
@@ -122,13 +122,17 @@ export const chargeResult = (outbox: Outbox.Outbox, result: Outbox.Draft): Outbo
 const isLaneFull = (outbox: Outbox.Outbox, draft: Outbox.Draft): boolean =>
   Table.size(outbox) >= limits.maxLaneLength && Outbox.isLaneFull(outbox, draft)
 
-/** How many jobs like this one can share a name. An index can count them, but not weigh them. */
-const mostPerName = (draft: Outbox.Draft): number =>
-  Math.min(limits.maxJobsPerName, 1 + Math.floor(limits.maxWeightPerName / Outbox.weightOf(draft)))
-
-const isNameFull = (outbox: Outbox.Outbox, { actor, name, procedure }: Outbox.Draft, most: number): boolean =>
-  name !== undefined && Outbox.isBuilt(outbox, "jobNames") &&
-  Table.count(Table.unlocked(outbox), { index: "jobNames", equals: [actor, procedure, name] }) >= most
+/** Which limit the earlier jobs with the name of this one have reached, if any. */
+const limitOfName = (outbox: Outbox.Outbox, draft: Outbox.Draft, name: string): "count" | "weight" | undefined => {
+  if (!Outbox.isBuilt(outbox, "jobNames")) return undefined
+  const range = { index: "jobNames", equals: [draft.actor, draft.procedure, name] } as const
+  const count = Table.count(Table.unlocked(outbox), range)
+  if (count >= limits.maxJobsPerName) return "count"
+  // An index cannot weigh rows. Jobs that pass without a look add up to a few times the limit at most.
+  if (count * Outbox.weightOf(draft) <= limits.maxWeightPerName) return undefined
+  const weight = Number.sumAll(Array.from(Table.range(Table.unlocked(outbox), range), Outbox.weightOf))
+  return weight > limits.maxWeightPerName ? "weight" : undefined
+}
 
 /** Where an entry is headed. */
 export interface Place {
@@ -218,17 +222,21 @@ export class Room {
     const { actor, name, procedure } = draft
     if (name === undefined) return undefined
     const own = this.count(`${actor} ${procedure} named ${name}`)
-    const most = mostPerName(draft)
-    if (!isNameFull(outbox, draft, most)) return undefined
-    const ofSize = most < limits.maxJobsPerName ? " of this size" : ""
-    return own > most
-      ? forGood(`one run may give the name "${name}" to at most ${most} jobs${ofSize}`)
-      : `only ${most} of its jobs${ofSize} can have the name "${name}", counting those of this run`
+    const weight = Outbox.weightOf(draft)
+    const ownWeight = this.count(`weight of ${actor} ${procedure} named ${name}`, weight) - weight
+    const limit = limitOfName(outbox, draft, name)
+    if (limit === undefined) return undefined
+    const jobs = limit === "count"
+      ? `${limits.maxJobsPerName} jobs`
+      : `${limits.maxWeightPerName / 2 ** 20} Mi characters of jobs`
+    return own > limits.maxJobsPerName || ownWeight > limits.maxWeightPerName
+      ? forGood(`one run may give the name "${name}" to at most ${jobs}`)
+      : `${jobs} have the name "${name}" already, counting those of this run`
   }
 
-  private count(group: string): number {
+  private count(group: string, amount = 1): number {
     const counts = this.counts ??= new Map<string, number>()
-    const count = (counts.get(group) ?? 0) + 1
+    const count = (counts.get(group) ?? 0) + amount
     counts.set(group, count)
     return count
   }

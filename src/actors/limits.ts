@@ -10,7 +10,7 @@ export const maxLaneLength = 10_000
 /** One run must be able to cancel all jobs that an actor has given one name. */
 export const maxJobsPerName = 1000
 
-/** It must also copy their payloads into results. So the earlier jobs of a name may weigh this much, if each is as large as a new one. */
+/** It must also copy their payloads into results. So a name whose jobs weigh more than this takes no further large one. */
 export const maxWeightPerName = 8 * 2 ** 20
 
 /** Neither can a chain of so many messages, each sent by the handler of the last. It may be a storm. */

@@ -101,9 +101,10 @@ inCluster("a job that was set aside leaves its name to later ones", function* ()
 }, { services: [room([dying.job]), inbox()] })
 
 const heavy = probe(() => Effect.void)
-inCluster("fewer jobs can share a name if they are large", function* () {
+inCluster("fewer jobs can share a name if they are large, whatever their order", function* () {
   const enqueue = (count: number) => heavy.enqueue(Array(count).fill("x".repeat(maxWeightPerName / 4)), { name: "big" })
   expect((yield* Effect.flip(enqueue(5))).message).toContain("will not help")
+  yield* heavy.enqueue(Array(20).fill("small"), { name: "big" })
   yield* enqueue(4)
   expect(yield* Effect.flip(enqueue(1))).toMatchObject({
     code: "NoRoom",
