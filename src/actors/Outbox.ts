@@ -244,7 +244,7 @@ export const append = (outbox: Outbox, draft: Draft, nowMs: number, findLast: ty
   return Table.set(outbox, { ...draft, number, dueMs: isDue ? nowMs + throttleOf(draft) : null })
 }
 
-/** When an entry is due that has just become the first of its lane. The time behind the others counts towards its throttle. */
+/** The due time of the new first entry of a lane. Its wait behind the others counts towards its throttle. */
 const dueMsOf = (entry: Entry, { isReplayed, nowMs }: Now): number => {
   const sinceMs = isReplayed ? nowMs : Math.min(joinedMsOf(entry), nowMs)
   return Math.max(nowMs, sinceMs + throttleOf(entry))
@@ -254,7 +254,7 @@ const dueMsOf = (entry: Entry, { isReplayed, nowMs }: Now): number => {
 export const remove = (outbox: Outbox, entry: Entry, now: Now): Outbox => {
   const rest = Table.remove(outbox, keyOf(entry))
   if (entry.kind !== "message" && entry.kind !== "job") return rest
-  // Only the first of a lane is due. A lock on a running job would cost it its lease, and its end must wait for this entry anyway.
+  // Only the first of a lane is due. We must not lock it, or a running job would lose its lease. Its end reads the next entry, so it waits for ours.
   if (entry.dueMs === null && !isFirst(now.isReplayed ? outbox : Table.unlocked(outbox), entry)) return rest
   // On disk, a search from the lane's start would read the rows that have just left it.
   const next = Table.first(rest, { ...laneOf(entry), gt: keyOf(entry) })

@@ -128,7 +128,7 @@ const limitOfName = (outbox: Outbox.Outbox, draft: Outbox.Draft, name: string): 
   const range = { index: "jobNames", equals: [draft.actor, draft.procedure, name] } as const
   const count = Table.count(Table.unlocked(outbox), range)
   if (count >= limits.maxJobsPerName) return "count"
-  // An index cannot weigh rows. Jobs that pass without a look add up to a few times the limit at most.
+  // An index cannot weigh rows. So we read them only for a large job; the small ones add up to a few times the limit at most.
   if (count * Outbox.weightOf(draft) <= limits.maxWeightPerName) return undefined
   const weight = Number.sumAll(Array.from(Table.range(Table.unlocked(outbox), range), Outbox.weightOf))
   return weight > limits.maxWeightPerName ? "weight" : undefined

@@ -7,8 +7,8 @@
  *
  * A hold covers one step of a chain. Overflow only leads to later steps, so two partitions do not wait for each other.
  *
- * Overflow that has failed never drains by itself. So if calls have sent it, it leads to a hold that *refuses* new calls, while the
- * accepted messages go on.
+ * Overflow that has failed never drains by itself. If it came from calls, the sender gets a hold that *refuses* new calls, and still
+ * passes on the messages that it has accepted.
  *
  * @module
  */

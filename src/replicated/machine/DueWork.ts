@@ -27,7 +27,7 @@ export interface DueService<Frame> {
   readonly overrunIn: (frame: Frame) => Overrun | undefined
   /** Whether a run's defect may be given to `onStop`. Not if it has met an obstacle, or must keep its outcome in every version. */
   readonly mayPassOn: (frame: Frame) => boolean
-  /** What a run has met that only another version can remove. A run that must keep its outcome has none. */
+  /** The lasting obstacle that a run has met. A replayed run reports none, since it must keep its outcome. */
   readonly lastingObstacleIn: (frame: Frame) => Obstacle | undefined
   readonly invoke: <A>(
     where: string,
@@ -290,7 +290,7 @@ export class DueWork<Frame> {
         this.instance.onDefect(culprit, new Error(problemOf(row, overrun), { cause: overrun }))
       }
     } catch (defect) {
-      // Otherwise nothing would say why a message waits whose receiver this version cannot serve.
+      // If this version cannot serve a message's receiver, `onStop` lists the message with that reason.
       const obstacle = overrun === undefined && hasOnStop && row.table.isBuiltIn &&
         this.instance.lastingObstacleIn(frame)
       if (obstacle) return this.runRow(row, timestamp, next, new Overrun(obstacle.why, false))

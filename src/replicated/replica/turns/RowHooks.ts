@@ -1,7 +1,7 @@
 /**
  * Runs `ownersOf` and `callOf`, which the scheduler asks about due rows. They belong to no run, so no time limit would blame them.
  *
- * A limit for each call would cost as much as a row's handler. So within a batch, this only notes which one is running. If the batch
+ * A limit for each call would wake a thread several times per row. So within a batch, this only notes which one is running. If the batch
  * is stopped there, that call runs once more by itself.
  *
  * @module
@@ -14,7 +14,7 @@ import { shortMs } from "./times.ts"
 /** After a stop, a function is not called for this long. */
 const unusedMs = 3_600_000
 
-/** The defect of a function that is not in use. */
+/** The defect of a function that was stopped, and is switched off. */
 export class StoppedHook extends Error {
   readonly untilMs: number
 
@@ -39,7 +39,7 @@ export class RowHooks {
     this.nowMs = nowMs
   }
 
-  /** Makes a call of a function, unless that has been stopped lately. */
+  /** Calls a function, unless it was stopped within the last hour. */
   run<A>(hook: object, call: () => A): Result.Result<A, unknown> {
     const stop = this.stopped.get(hook)
     if (stop !== undefined && this.nowMs() < stop.untilMs) return Result.fail(stop)

@@ -364,7 +364,7 @@ export class Agenda {
     }
   }
 
-  /** If its table's function fails, the row is its own owner. If that is not in use, all rows have one owner, and keep their order. */
+  /** If `ownersOf` throws, the row is its own owner. After a stop, all rows have one owner, so they keep their order. */
   private ownersOf(row: DueRow): Pick<Runnable, "actor" | "sender"> {
     const { key, table: { isBuiltIn, turns } } = row
     if (turns === undefined) return { actor: shortened(textOf(key)) }
