@@ -226,7 +226,7 @@ const lanesTo = ({ any, leader }: Nodes, deadlines: Deadlines<Expiring>, after: 
   })
   const allSpares: Array<Lane> = []
   const withSpares = (route: Route): () => Lane => {
-    const spares = new SpareLanes(() => makeLane(route))
+    const spares = new SpareLanes(() => makeLane(route), after)
     allSpares.push(...spares.all)
     return () => ({ ...makeLane(route), spares })
   }
