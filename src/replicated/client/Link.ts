@@ -9,6 +9,7 @@ import type { NodeId } from "../../model/NodeId.ts"
 import { type Request, type Response, Unwatch } from "../wire/messages.ts"
 import { isLast, isLive } from "../wire/watches.ts"
 import type { TokenRefused } from "./errors.ts"
+import { LeftReads } from "./LeftReads.ts"
 import type { Attempt, PendingRequest } from "./PendingRequest.ts"
 import type { Transport } from "./Transport.ts"
 
@@ -17,6 +18,9 @@ import type { Transport } from "./Transport.ts"
  * within a continent. If it is not enough, the client merely connects to another node as well.
  */
 const slowMs = 250
+
+/** A connection counts as lost at this report of silence. That is as soon as its transport would give it up. */
+const maxSilences = 2
 
 /** Sends requests over links, and hears what becomes of both. */
 export interface LinkUser {
@@ -42,6 +46,12 @@ interface Asked extends Attempt {
   readonly isCall: boolean
 }
 
+/** One connection of a link. It may end before `connect` has returned. */
+interface Connection {
+  readonly leftReads: LeftReads
+  disconnect: () => void
+}
+
 const retryAll = (asked: Iterable<Asked>): void => {
   for (const { pending, user } of asked) {
     pending.at = undefined
@@ -64,13 +74,11 @@ export class Link {
   private readonly after: Timers["after"]
   private readonly users = new Set<LinkUser>()
   private send: ((request: Request) => void) | undefined
-  private disconnect: (() => void) | undefined
+  private connection: Connection | undefined
+  /** Silent connections that count as lost, but stay open for the answers to their reads. */
+  private readonly former = new Set<Connection>()
   private cancelSlow: () => void = () => {}
   private asked = new InFlight<number, Asked>()
-  /** The reads that have moved on, by their ids here. The node may have fallen silent because it runs one of them. */
-  private readonly leftReads = new Map<number, PendingRequest>()
-  /** Whether it has stayed open for those since the last response. */
-  private hasLingered = false
   private lastId = 0
 
   constructor(transport: Transport, after: Timers["after"]) {
@@ -101,39 +109,27 @@ export class Link {
 
   /** Opens the link, unless it is open or opening. The users learn how that ends. */
   open(): void {
-    if (this.disconnect !== undefined) return
-    // A connection may end before `connect` has returned. Later events of that connection do not count.
-    let isCurrent = true
-    this.disconnect = () => void (isCurrent = false)
-    const disconnect = this.transport.connect({
+    if (this.connection !== undefined) return
+    const connection: Connection = this.connection = { leftReads: new LeftReads(), disconnect: () => {} }
+    const isCurrent = () => this.connection === connection
+    connection.disconnect = this.transport.connect({
       opened: (node, send) => {
-        if (!isCurrent) return
+        if (!isCurrent()) return
         this.node = node
         this.send = send
         this.hasFailed = false
         this.settle()
         for (const user of this.users) user.opened?.(this)
       },
-      responded: (response) => {
-        if (isCurrent) this.take(response)
-      },
+      responded: (response) => isCurrent() ? this.take(connection, response) : this.takeFormer(connection, response),
       silent: () => {
-        if (isCurrent && this.isOpen) { for (const user of this.users) user.silent?.(this) }
+        if (isCurrent() && this.isOpen) this.reportSilence(this.users)
       },
-      outwaitsSilence: (inRow) => isCurrent && (this.outwaitsSilence(inRow) || this.lingers()),
-      lost: (problem) => {
-        if (!isCurrent) return
-        isCurrent = false
-        this.lose(problem)
-      },
+      outwaitsSilence: (inRow) =>
+        isCurrent() ? this.outwaitsSilence(connection, inRow) : connection.leftReads.isAwaited,
+      lost: (problem) => isCurrent() ? this.lose(problem) : this.former.delete(connection),
     })
-    if (isCurrent) {
-      this.disconnect = () => {
-        isCurrent = false
-        disconnect()
-      }
-      if (!this.isOpen) this.cancelSlow = this.after(slowMs, () => this.markSlow())
-    }
+    if (isCurrent() && !this.isOpen) this.cancelSlow = this.after(slowMs, () => this.markSlow())
   }
 
   /** Sends a request on the open link. Its `user` receives the response. */
@@ -160,7 +156,7 @@ export class Link {
   recall(by: LinkUser): ReadonlyArray<PendingRequest> {
     const recalled = [...this.asked.values()].flatMap(({ user, pending }) => user === by ? [pending] : [])
     for (const pending of recalled) {
-      if (pending.at !== undefined && pending.answerLate !== undefined) this.leftReads.set(pending.at.id, pending)
+      this.connection?.leftReads.add(pending)
       this.forget(pending)
     }
     return recalled
@@ -169,16 +165,15 @@ export class Link {
   /** Closes the link, and forgets the requests on it. */
   close(): void {
     this.asked.clear()
-    this.leftReads.clear()
     this.send = undefined
     this.settle()
-    this.disconnect?.()
-    this.disconnect = undefined
+    this.disconnect()
+    for (const connection of this.former) this.closeFormer(connection)
   }
 
   /** Closes the link. Its users send their requests elsewhere. */
   drop(problem: string): void {
-    this.disconnect?.()
+    this.disconnect()
     this.lose(problem)
   }
 
@@ -191,16 +186,43 @@ export class Link {
     this.open()
   }
 
-  /** Each request must hear of the silence. */
-  private outwaitsSilence(inRow: number | undefined): boolean {
-    return Array.from(this.asked.values(), ({ pending }) => pending.outwaitsSilence?.(inRow)).includes(true)
+  private disconnect(): void {
+    const { connection } = this
+    this.connection = undefined
+    connection?.disconnect()
   }
 
-  /** A silent link stays open a little longer, once, if a read that has left it still has no answer. */
-  private lingers(): boolean {
-    if (this.hasLingered || this.leftReads.values().every(({ at, isOver }) => isOver || at?.link === this)) return false
-    for (const user of this.users) user.silent?.(this)
-    return this.hasLingered = true
+  private reportSilence(users: Iterable<LinkUser>): void {
+    for (const user of users) user.silent?.(this)
+  }
+
+  /** Whether a request may be why the node is silent. If so, all users but its own may still move on. */
+  private outwaitsSilence(connection: Connection, inRow: number | undefined): boolean {
+    const patient = [...this.asked.values()].filter(({ pending }) => pending.outwaitsSilence?.(inRow) === true)
+    if (patient.length === 0) return inRow !== undefined && this.staysForReads(connection, inRow)
+    const staying = new Set(patient.map(({ user }) => user))
+    this.reportSilence(this.users.difference(staying))
+    return true
+  }
+
+  /** If reads may still be answered, it does in the transport's place what that would do, but leaves the connection open. */
+  private staysForReads(connection: Connection, inRow: number): boolean {
+    const hasReads = this.asked.values().some(({ pending }) => pending.answerLate !== undefined)
+    if (!hasReads && !connection.leftReads.isAwaited) return false
+    if (inRow < maxSilences) this.reportSilence(this.users)
+    else this.leaveOpen(connection)
+    return true
+  }
+
+  /** Gives up a silent connection for all but the answers to its reads. */
+  private leaveOpen(connection: Connection): void {
+    for (const { pending } of this.asked.values()) connection.leftReads.add(pending)
+    this.former.add(connection)
+    this.lose("it has fallen silent")
+  }
+
+  private closeFormer(connection: Connection): void {
+    if (this.former.delete(connection)) connection.disconnect()
   }
 
   private markSlow(): void {
@@ -215,11 +237,10 @@ export class Link {
     this.isSlow = false
   }
 
-  private take(response: Response): void {
+  private take(connection: Connection, response: Response): void {
     const asked = this.asked.get(response.id)
-    this.hasLingered = false
     // The caller has given up.
-    if (asked === undefined) return this.takeLate(response)
+    if (asked === undefined) return this.takeLate(connection, response)
     const { pending, user } = asked
     if (isLast(response)) {
       this.asked.delete(response.id)
@@ -228,9 +249,14 @@ export class Link {
     user.take?.(this, pending, response)
   }
 
-  private takeLate(response: Response): void {
-    if (response._tag === "Answered") this.leftReads.get(response.id)?.answerLate?.(response)
-    this.leftReads.delete(response.id)
+  private takeFormer(connection: Connection, response: Response): void {
+    if (!this.former.has(connection)) return
+    connection.leftReads.take(response)
+    if (!connection.leftReads.isAwaited) this.closeFormer(connection)
+  }
+
+  private takeLate({ leftReads }: Connection, response: Response): void {
+    leftReads.take(response)
     if (isLive(response)) return this.send?.(Unwatch({ id: response.id }))
     for (const user of this.users) user.late?.(this, response)
   }
@@ -238,12 +264,11 @@ export class Link {
   private lose(problem: string | TokenRefused): void {
     const { asked } = this
     this.asked = new InFlight()
-    this.leftReads.clear()
     this.hasFailed = !this.isOpen
     this.send = undefined
     this.lastProblem = this.isSlow && typeof problem === "string" ? problem : undefined
     this.settle()
-    this.disconnect = undefined
+    this.connection = undefined
     for (const user of this.users) user.lost?.(this, problem)
     retryAll(asked.values())
   }

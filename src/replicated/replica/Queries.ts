@@ -204,8 +204,10 @@ export class Queries {
   /** Whether a long read is no longer worth its time. */
   private isAbandoned({ query, runnable, sinceMs }: Queued): boolean {
     const { longReads, turns } = this.with
-    const isOverdue = turns.nowMs() - sinceMs > (query.request.isLive === true ? maxLiveWaitMs : maxWaitMs)
-    return longReads.isLong(runnable) && (query.isClosed?.() === true || isOverdue)
+    const isLive = query.request.isLive === true
+    const isOverdue = turns.nowMs() - sinceMs > (isLive ? maxLiveWaitMs : maxWaitMs)
+    const mayHaveAnswer = !isLive && longReads.hasEndedElsewhere(runnable, sinceMs)
+    return longReads.isLong(runnable) && (query.isClosed?.() === true || isOverdue || mayHaveAnswer)
   }
 
   private readonly wake = (): void => {

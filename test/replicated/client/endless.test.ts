@@ -3,7 +3,8 @@ import { expect, it } from "@effect/vitest"
 import { Clock, Effect, Option, Stream } from "effect"
 import { Timers } from "../../../src/internal/time/Timers.ts"
 import { NodeId } from "../../../src/model/NodeId.ts"
-import * as Heartbeat from "../../../src/network/websocket/Heartbeat.ts"
+import { watchSilence } from "../../../src/replicated/client/silence.ts"
+import type * as Heartbeat from "../../../src/network/websocket/Heartbeat.ts"
 import * as ReplicatedClient from "../../../src/replicated/client/ReplicatedClient.ts"
 import type { Transport } from "../../../src/replicated/client/Transport.ts"
 import { Answered, type Request } from "../../../src/replicated/wire/messages.ts"
@@ -18,15 +19,11 @@ const busyNode = Effect.fnUntraced(function* (node: string, queryMs: number) {
   const [timers, clock] = [yield* Timers, yield* Clock.Clock]
   let freeAtMs = 0
   const whenFree = (then: () => void) => timers.after(Math.max(1, freeAtMs - clock.currentTimeMillisUnsafe()), then)
-  const connect: Transport["connect"] = ({ lost, opened, outwaitsSilence, responded, silent }) => {
-    const heartbeat: Heartbeat.Heartbeat = Heartbeat.start(timers, 1000, {
-      beat: (silentBeats) => {
-        whenFree(() => heartbeat.heard())
-        if (silentBeats === 0) return
-        if (outwaitsSilence?.() === true) heartbeat.heard()
-        else silent()
-      },
-      silence: () => lost("it has fallen silent"),
+  const connect: Transport["connect"] = (listener) => {
+    const { lost, opened, responded } = listener
+    const heartbeat: Heartbeat.Heartbeat = watchSilence(timers, listener, {
+      ping: () => whenFree(() => heartbeat.heard()),
+      giveUp: () => lost("it has fallen silent"),
     })
     const run = ({ _tag, id }: Request) => {
       if (_tag !== "Query") return
@@ -47,6 +44,18 @@ it.effect.each([["a"], ["a", "b", "c"]])(
         const client = yield* ReplicatedClient.make(yield* Effect.forEach(nodes, (node) => busyNode(node, 5000)))
         const first = yield* Effect.timeoutOption(Stream.runHead(client.live(query)), "1 minute")
         expect(Option.flatten(first)).toMatchObject({ value: { value: 7 } })
+      }),
+      { seed: 1 },
+    ),
+)
+
+it.effect.each([["a"], ["a", "b", "c"]])(
+  "a read that keeps its node silent for long gets the answer of its first run",
+  (nodes) =>
+    simulate(
+      Effect.gen(function* () {
+        const client = yield* ReplicatedClient.make(yield* Effect.forEach(nodes, (node) => busyNode(node, 9000)))
+        expect(yield* client.query(query, "stale")).toMatchObject({ exit: { value: 7 } })
       }),
       { seed: 1 },
     ),

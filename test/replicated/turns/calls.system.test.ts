@@ -32,11 +32,13 @@ const Mill = Actor.make("Mill", {
     Rpc.make("SieveLater"),
     Rpc.make("Sift", { payload }).annotate(TimeLimit, "Infinity"),
     Rpc.make("Weigh", { payload, success: Schema.Int }).annotate(ReadOnly, true),
+    Rpc.make("Audit", { payload }).annotate(ReadOnly, true).annotate(TimeLimit, "1 minute"),
   ),
 })
 
 let weighings = 0
 let sievings = 0
+let audits = 0
 const spend = (ms: number) => Effect.sync(() => busyFor(ms < 0 ? Infinity : ms))
 
 const server = Actor.implement(Mill, {
@@ -59,6 +61,7 @@ const server = Actor.implement(Mill, {
     SieveLater: (_, mill) => mill.timer("sieve", { after: 1000 }).Sieve(),
     Sift: ({ ms }) => spend(ms),
     Weigh: ({ ms }, mill) => (weighings++, Effect.andThen(spend(ms), mill.state)),
+    Audit: ({ ms }) => Effect.map(spend(ms), () => void audits++),
   },
 })
 
@@ -564,14 +567,40 @@ it.effect("long reads stop one node at a time, and soon end when their client ha
     expect(weighings).toBe(0)
   }).pipe(onCluster))
 
-it.effect.each([2500, 4500])(
-  "a read of %i ms gets the answer of its first run, although its node falls silent",
+it.effect.each([2500, 4500, 8500])(
+  "a read of %i ms runs once and gets its answer, although its node falls silent",
   (ms) =>
     Effect.gen(function* () {
-      const [took] = yield* Effect.timed((yield* Mill.client)("large").Weigh({ ms }))
+      audits = 0
+      const [took] = yield* Effect.timed((yield* Mill.client)("large").Audit({ ms }))
       expect(Duration.toMillis(took)).toBeLessThan(ms + 1000)
+      yield* Effect.sleep("30 seconds")
+      expect(audits).toBe(1)
     }).pipe(onCluster),
 )
+
+it.effect.each([[4500, 2], [14_000, 3], [50_000, 4]] as const)(
+  "a live query of %i ms answers within %i runs, and the calls of its client go on",
+  ([ms, runs]) =>
+    Effect.gen(function* () {
+      const call = Effect.delay((yield* Mill.client)("healthy").Pour({ length: 1 }), 1000)
+      yield* call
+      const [took] = yield* Effect.timed(
+        Effect.raceFirst(Stream.runHead(Mill.live("large").Audit({ ms })), Effect.forever(call)),
+      )
+      expect(Duration.toMillis(took)).toBeLessThan(runs * (ms + 1500))
+    }).pipe(onCluster),
+)
+
+it.effect("calls for thousands of actors at once do not hold up a later call of their client", () =>
+  Effect.gen(function* () {
+    const at = yield* Mill.client
+    const all = Effect.forEach(Array(4000).keys(), (n) => at(`${n}`).Grind({ ms: 2 }), { concurrency: "unbounded" })
+    const crowd = yield* Effect.forkChild(all)
+    const later = yield* Effect.replicateEffect(Effect.delay(Effect.timed(at("healthy").Pour({ length: 1 })), 500), 5)
+    expect(Math.max(...later.map(([took]) => Duration.toMillis(took)))).toBeLessThan(200)
+    expect(yield* Fiber.join(crowd)).toEqual(Array(4000).fill(1))
+  }).pipe(onCluster))
 
 it.effect("requests for a slow actor that time out hold up no others of their client", () =>
   Effect.gen(function* () {

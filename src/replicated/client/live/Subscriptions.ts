@@ -50,23 +50,17 @@ export interface Query {
   shown?: string
   /** Whether the others have gone on without it, so that its answer is of an earlier moment. */
   isBehind?: boolean
-  /** How many attempts in a row have met a silent node. */
-  silencedAttempts: number
+  /** How many reports of silence in a row its next attempt sits out. */
+  patience: number
   /** How many attempts in a row have had no answer after `slowMs`. */
   slowAttempts: number
 }
 
-/** So many silent nodes in a row may be chance. After that, the query itself probably keeps each node busy. */
-const chanceSilences = 2
-
 /** A query that runs this long may cost its node the lead. If it then followed the next leader, it would depose that too. */
 const slowMs = 400
 
-/** The most reports of silence that one attempt sits out. They come about two seconds apart. */
-const maxPatience = 16
-
-/** The reports of silence that a costly query waits through during a rerun. Moving to another node would waste that run. */
-const silencesPerRerun = 2
+/** An attempt sits out this many times as many reports of silence as the last. They come about two seconds apart. */
+const patienceFactor = 4
 
 /** One request for a query, and what its node has said since. */
 class Attempt extends PendingRequest {
@@ -82,11 +76,13 @@ class Attempt extends PendingRequest {
   readonly answer: (answer: Answer) => void
   override readonly lapse: () => void
   private readonly query: Query
+  private patience: number
   private silences = 0
 
   constructor(query: Query, answer: Attempt["answer"], lapse: () => void) {
     super()
     this.query = query
+    this.patience = query.patience
     this.answer = answer
     this.lapse = lapse
   }
@@ -96,11 +92,18 @@ class Attempt extends PendingRequest {
     return { ...this.query.procedure, _tag: "Query", id, consistency: "linearizable", isLive: true, isPushed: true }
   }
 
-  /** Each attempt waits twice as long as the last. Otherwise a costly query would stall one node after another for ever. */
+  /** Each attempt waits longer than the last. Otherwise a costly query would stall one node after another for ever. */
   override outwaitsSilence(inRow: number = this.silences + 1): boolean {
-    if (this.silences++ === 0 && !this.isAnswered) this.query.silencedAttempts++
-    const doublings = this.query.silencedAttempts - chanceSilences
-    return doublings > 0 && inRow <= (this.isAnswered ? silencesPerRerun : Math.min(2 ** doublings, maxPatience))
+    this.silences++
+    if (inRow <= this.patience) return true
+    if (!this.isAnswered) this.query.patience = Math.max(1, this.patience) * patienceFactor
+    return false
+  }
+
+  /** Notes the first answer. A rerun gets about as long as that took, since a move to another node would waste it. */
+  answered(): void {
+    this.isAnswered = true
+    if (this.patience > 0) this.patience = this.query.patience = this.silences === 0 ? 0 : this.silences + 1
   }
 
   override cancellation(id: number): Request | undefined {
@@ -150,7 +153,7 @@ export class Subscriptions {
 
   /** Adds a query. If it takes the place of others, all who depend on those wait for it. */
   add(procedure: Procedure, owner: Owner, replaced: ReadonlyArray<Query>): Query {
-    const query = { procedure, owner, silencedAttempts: 0, slowAttempts: 0 }
+    const query = { procedure, owner, patience: 0, slowAttempts: 0 }
     if (replaced.length > 0) {
       this.missing.add(query)
       for (const { queries } of this.waiters) if (replaced.some((one) => queries.has(one))) queries.add(query)
@@ -216,7 +219,7 @@ export class Subscriptions {
   }
 
   private noteQuick(query: Query): void {
-    query.silencedAttempts = query.slowAttempts = 0
+    query.patience = query.slowAttempts = 0
     this.route.pinnedBy.delete(query)
   }
 
@@ -267,7 +270,7 @@ export class Subscriptions {
     const { attempt } = query
     if (attempt === undefined) return
     const link = attempt.at?.link
-    attempt.isAnswered = true
+    attempt.answered()
     this.asked--
     if (attempt.cancelSlow !== undefined) this.noteQuick(query)
     attempt.cancelSlow?.()

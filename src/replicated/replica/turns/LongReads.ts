@@ -64,6 +64,8 @@ export class LongReads {
   private running: Runnable | undefined
   /** A notice that was sent again may come twice, and its overrun must count once. */
   private lastEnd: string | undefined
+  /** The actor of the latest read that another node has ended, and when. */
+  private endedElsewhere: { readonly actor: string; readonly atMs: number } | undefined
   /** The id of the latest request in the log, and how many this node has made. */
   private lastRequest: string | undefined
   private requests = 0
@@ -84,6 +86,11 @@ export class LongReads {
       costs.of(runnable) >= (isRisky ? briefMs : unannouncedMs.maximum)
     return seemsLong && !shortTries.isNeeded(runnable) &&
       this.unannouncedLimitOf(runnable) < overruns.allowedMs(runnable)
+  }
+
+  /** Whether another node has ended such a read since then. It has probably answered the client that has moved here. */
+  hasEndedElsewhere({ actor }: Runnable, sinceMs: number): boolean {
+    return this.endedElsewhere?.actor === actor && this.endedElsewhere.atMs > sinceMs
   }
 
   /** Whether a slow read must wait for a notice. Asks for one if it can. */
@@ -167,6 +174,7 @@ export class LongReads {
     this.lastEnd = text
     const isOwn = origin === this.with.origin
     if (!isOwn) turns.hear(run)
+    this.endedElsewhere = isOwn ? undefined : { actor: run.actor, atMs: turns.nowMs() }
     // Nodes that have waited longer must be able to ask first.
     this.handicapMs = isOwn ? pauseMs : Math.max(0, this.handicapMs - pauseMs / 2)
     if (isOwn ? this.claim === "ending" : origin === this.holder) {
