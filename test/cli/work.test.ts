@@ -67,6 +67,15 @@ describe("synod queues, for jobs with one orderBy", () => {
     expect(yield* said(jobs.show(queue, id))).toEqual([expect.stringContaining("synod messages list --all")])
   }, options)
 
+  inCluster("does not claim to cancel a job that has failed", function* () {
+    yield* enqueueTwo
+    const { id } = (yield* All.list({ queue })).jobs[0]!
+    expect(yield* said(jobs.cancel(queue, id))).toEqual(["the job is cancelled"])
+    expect(yield* Effect.andThen(later, said(jobs.cancel(queue, id)))).toEqual([
+      expect.stringContaining("failed already"),
+    ])
+  }, options)
+
   inCluster("names the actor of a job", function* () {
     yield* enqueueTwo
     const { id } = (yield* All.list({ queue })).jobs[0]!

@@ -18,9 +18,9 @@ import {
   Scope,
 } from "effect"
 import { logSafely } from "../../internal/logging.ts"
-import { messageOf, orUnprintable, unprintable } from "../../internal/messageOf.ts"
+import { messageOf, unprintable } from "../../internal/messageOf.ts"
 import { limitStalls } from "../../internal/time/stalls.ts"
-import { isHuge, trimmed, trimmedCause } from "../../internal/trimmed.ts"
+import { isHuge, trimmed } from "../../internal/trimmed.ts"
 import type { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import { shortenDefect } from "../../replicated/machine/longDefects.ts"
 import { toMs } from "../../services/stores/rows.ts"
@@ -35,6 +35,7 @@ import { envelopeBytes, leaseMs, maxReportBytes, maxWorkerStallMs } from "./limi
 import { paced } from "./pace.ts"
 import type { Claimed, Outcome } from "./procedures.ts"
 import type { Ending } from "./Progress.ts"
+import { reasonOf } from "./reasonOf.ts"
 import { Retries, type Verdict } from "./Retries.ts"
 import { catchStraysOfJobs, containing, hasCalledExit } from "./strays.ts"
 import { Trials } from "./Trials.ts"
@@ -90,19 +91,6 @@ const limitLateBlocking: Effect.Effect<void, never, Scope.Scope> = Effect.flatMa
   if (command === undefined) return Effect.void
   return limitStalls(command === "work" ? maxWorkerStallMs : maxNodeStallMs, blocked, "fallback")
 })
-
-/** A message with those of its causes. A failed `fetch` has its reason only there. */
-const withCauses = (error: unknown, depth = 3): string =>
-  error instanceof Error && error.cause !== undefined && depth > 0
-    ? `${error.message}: ${withCauses(error.cause, depth - 1)}`
-    : messageOf(error)
-
-/** The error of `Effect.tryPromise` says nothing without its cause. */
-const textOf = ({ cause, message, name }: Error): string =>
-  name === "UnknownError" && cause !== undefined ? `${message}: ${withCauses(cause)}` : message || name
-
-const reasonOf = (cause: Cause.Cause<unknown>): string =>
-  keptError(orUnprintable(() => Cause.prettyErrors(trimmedCause(cause)).map(textOf).join("; ")))
 
 /** Trims a result that is too large for any report, because printing it would block the worker. */
 const textOfResult = (result: unknown): string =>

@@ -56,8 +56,9 @@ export const store: Store<JobState> = {
     yield* print({ queue, id }, wasSetAside ? startsOver : "the job is ready")
   }),
   cancel: Effect.fnUntraced(function* (queue, id) {
+    const hadFailed = mayBeOfActors(queue) && (yield* All.show({ queue, id })).state === "failed"
     yield* All.cancel({ queue, id })
-    yield* print({ queue, id }, "the job is cancelled")
+    yield* print({ queue, id }, hadFailed ? "the job has failed already, and stays listed" : "the job is cancelled")
   }),
   purge: Effect.fnUntraced(function* (filter) {
     const portion = yield* All.purge(withQueue(filter))

@@ -19,6 +19,9 @@ import { lackOf } from "../wire/wording.ts"
 import type { Core } from "./core.ts"
 import type { Enlisted } from "./transactions/TransactionRequests.ts"
 
+const onlyForHandlers = "only messages, timers and other handlers reach it; " +
+  "a job is a client, so use its onResult, or annotate the procedure with NeedsToken instead"
+
 /** A payload that matches its Schema, and its JSON. */
 export interface Accepted {
   readonly problem?: never
@@ -77,7 +80,7 @@ export const checkPayload = (
   // The port asks for the operator's token, but does not look inside a transaction. A log of commands cannot split.
   const isByOperator = request.guest === undefined && !("transaction" in request) && machine.isStored
   if (isOfPartitions(request) ? !isByOperator : access === "handlers") {
-    return { problem: `${fullName} is internal: only handlers, timers and jobs reach it` }
+    return { problem: `${fullName} is internal: ${onlyForHandlers}` }
   }
   if (access === "token" && request.guest !== undefined) return { problem: `${fullName} needs the node's token` }
   if (isReadOnly !== isQuery && (isQuery || request.transaction === undefined)) {

@@ -181,6 +181,20 @@ inCluster("the error of a promise comes with its cause", function* () {
   expect(yield* textsOf("ann")).toEqual([expect.stringContaining("fetch failed: refused")])
 }, reporting(Fetch))
 
+class GatewayDown extends Schema.TaggedError<GatewayDown>()("GatewayDown", { status: Schema.Int }) {}
+
+const down = new GatewayDown({ status: 502 })
+const Pay = Job.make("Pay", {
+  payload: Schema.Boolean,
+  retry: Schedule.recurs(0),
+  run: (isWrapped): Effect.Effect<void, unknown> => isWrapped ? Effect.tryPromise(() => Promise.reject(down)) : down,
+})
+inCluster("an error without a message shows its tag and its fields, also from a promise", function* () {
+  yield* run(() => Effect.andThen(Pay.enqueue(true), Pay.enqueue(false)))
+  yield* Effect.sleep("2 seconds")
+  expect(yield* textsOf("ann")).toEqual(Array(2).fill(expect.stringMatching(/GatewayDown .*status.*502/)))
+}, reporting(Pay))
+
 const Counted = Job.make("Hook", { payload: Schema.Int, run: () => Effect.never })
 const changed = hook()
 inCluster("the result of a cancelled job that a deploy cannot read holds up no later result", function* () {
