@@ -201,10 +201,12 @@ export class FairQueue<A> {
     this.waiting.add(procedure)
   }
 
-  /** Removes all items, and returns them in the order of their arrival. */
+  /** Removes all items, and returns them in the order of their arrival. A stop may have left a tree half changed, so it reads none. */
   clear(): Array<A> {
     const nodes = this.lanes.values().flatMap(nodesOf).toArray()
-    for (const lane of this.lanes.values()) this.suspend(lane)
+    for (const lane of this.lanes.values()) lane.place = undefined
+    for (const { places } of this.procedures.values()) places.clear()
+    this.waiting.clear()
     this.lanes.clear()
     this.size = 0
     return nodes.sort((a, b) => a.arrival - b.arrival).map(({ item }) => item)
