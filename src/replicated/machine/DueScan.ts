@@ -56,12 +56,13 @@ export class DueScan {
     this.completeMs = presentMs
   }
 
+  /** The present, by the clock of its index. */
+  presentOf({ dateMs, nowMs }: Timestamp): number {
+    return this.index === "due" ? nowMs : dateMs ?? nowMs
+  }
+
   private get rows(): Rows | undefined {
     const rows = this.all().rowsOf(this.table)
     return rows?.isBuilt(this.index) ? rows.rows : undefined
-  }
-
-  private presentOf({ dateMs, nowMs }: Timestamp): number {
-    return this.index === "due" ? nowMs : dateMs ?? nowMs
   }
 }

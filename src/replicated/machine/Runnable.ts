@@ -43,7 +43,7 @@ export interface Runnable {
 /** Begins the name of a queue, so that a crowd waits apart from the other runs of its procedure. */
 export const crowdOf = ({ isInCrowd }: Runnable): string => isInCrowd?.() === true ? "crowd " : ""
 
-const maxNameLength = 128
+export const maxNameLength = 128
 
 /** A node remembers thousands of names, and users choose how long they are. */
 export const shortened = (name: string): string => name.length > maxNameLength ? `#${ofText(name)}` : name

@@ -1,8 +1,10 @@
 import { expect, it } from "@effect/vitest"
 import { Clock, Duration, Effect, Fiber, Logger, References, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
+import { onTestFinished } from "vitest"
 import { KeyValue, ReadOnly, ReplicatedService, Table, TimeLimit } from "@synod/synod"
 import { busyFor, TestCluster } from "@synod/synod/testing"
+import { knobs } from "../../../src/internal/knobs.ts"
 import { SeededRandom } from "../../../src/replicated/machine/EntryContext.ts"
 
 /** A row takes `ms`, or for ever if that is negative. Its handler adds `children` like itself, which are due in the past. */
@@ -28,7 +30,11 @@ function* end({ chores, done }: State, chore: Chore, stop: string | null) {
   return [{ chores: rest, done: Table.set(done, { id, atMs: yield* Clock.currentTimeMillis, stop }) }] as const
 }
 
+/** The ids of the rows whose handlers have begun. */
+const runs: Array<string> = []
+
 function* handle(state: State, chore: Chore) {
+  runs.push(chore.id)
   busyFor(chore.ms < 0 ? Infinity : chore.ms)
   return yield* end(state, chore, null)
 }
@@ -214,6 +220,59 @@ it.effect.each([1, 2, 3])(
       }
     }).pipe(on(InTurns)),
 )
+
+/** From then on, a crowd is huge with 32 lanes, and the leader looks no further than 1,024. */
+const shrinkAgenda = () => {
+  const { maxAgendaRows } = knobs
+  onTestFinished(() => void (knobs.maxAgendaRows = maxAgendaRows))
+  knobs.maxAgendaRows = 1024
+}
+
+it.effect.each([0, 0.3])(
+  "later rows pass more owners than have lanes, which are due %d ms apart",
+  (apartMs) =>
+    Effect.gen(function* () {
+      shrinkAgenda()
+      const { Add } = yield* Plain.client
+      const crowd = many(3000, (at) => chore(`${at}`, `${at}`, 2, { dueMs: at * apartMs }))
+      const atMs = yield* Add({ chores: [...crowd, chore("healthy", "later", 0.1, { dueMs: 1200 })] })
+      yield* Effect.sleep("20 seconds")
+      const all = yield* done
+      expect(all.get("later")!.atMs - atMs - 1200).toBeLessThan(100)
+      expect(all.size).toBe(3001)
+    }).pipe(on(InTurns)),
+)
+
+it.effect.each([1, 2, 3, 4])(
+  "in a huge crowd, drawn rows each run once, and in the order of their owner (seed %i)",
+  (seed) =>
+    Effect.gen(function* () {
+      shrinkAgenda()
+      const random = new SeededRandom()
+      random.reseed(seed, 0)
+      const draw = (bound: number) => Math.floor(random.nextDouble() * bound)
+      const chores = many(900, (at) =>
+        chore(`${draw(300)}`, `${at}`, draw(12) === 0 ? 30 : [0, 1, 4][draw(3)]!, {
+          dueMs: [0, 150, draw(3000)][draw(3)],
+        }))
+      yield* (yield* Plain.client).Add({ chores })
+      yield* Effect.sleep("60 seconds")
+      expect((yield* done).size).toBe(900)
+      const ran = [...new Set(runs.toReversed())].toReversed()
+      const planned = chores.toSorted((a, b) => a.dueMs! - b.dueMs! || (a.id < b.id ? -1 : 1))
+      const byOwner = (ids: Array<string>) => Object.groupBy(ids, (id) => chores[Number(id)]!.owner)
+      expect(byOwner(ran)).toEqual(byOwner(planned.map(({ id }) => id)))
+    }).pipe(on(InTurns), (test) => Effect.andThen(Effect.sync(() => runs.length = 0), test)),
+)
+
+it.effect("a row that was sent does not join a crowd of rows that were not", () =>
+  Effect.gen(function* () {
+    const crowd = many(3000, (at) => chore(`${at}`, `${at}`, 0.5, { dueMs: at / 10 }))
+    const sent = chore("new", "sent", 0.1, { sender: "friend", dueMs: 250 })
+    const atMs = yield* (yield* Plain.client).Add({ chores: [...crowd, sent] })
+    yield* Effect.sleep("5 seconds")
+    expect((yield* done).get("sent")!.atMs - atMs - 250).toBeLessThan(100)
+  }).pipe(on(InTurns)))
 
 it.effect("the calls of a service without owners do not wait for one stopped row after the other", () =>
   Effect.gen(function* () {

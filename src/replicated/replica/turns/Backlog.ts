@@ -21,6 +21,8 @@ export interface Item {
   readonly runnable: Runnable
   /** How many light runs like that one it makes in one turn. Default: 1. */
   readonly runs?: number
+  /** Whether its lane has the runs of many actors. That gets the share of a procedure. */
+  readonly isPooled?: boolean
   /** Called when its lane is set aside, or will take long. That may happen more than once. */
   readonly onSetAside?: (() => void) | undefined
 }
@@ -53,7 +55,8 @@ export class Backlog<A extends Item> {
     this.with = dependencies
     this.queue = new FairQueue({
       // A light run must not wait for a crowd of heavier ones, even within its procedure.
-      procedureOf: ({ runnable }, costMs) => {
+      procedureOf: ({ isPooled, runnable }, costMs) => {
+        if (isPooled === true) return "pool"
         // The cost of an item may be that of several light runs.
         const { costs } = dependencies.turns
         const isLight = costMs < lightMs || costs.of(runnable) < lightMs
@@ -61,7 +64,9 @@ export class Backlog<A extends Item> {
       },
       costOf: ({ runnable, runs = 1 }) => {
         const ms = dependencies.turns.costs.of(runnable) || (runnable === bookkeeping ? 0 : unknownMs)
-        return ms < lightMs ? runs * ms : ms
+        if (ms >= lightMs) return ms
+        // Otherwise an actor of which nothing is known would wait for several rounds of a crowd.
+        return runs * (runnable.isInCrowd?.() === true ? unknownMs : ms)
       },
     })
   }
@@ -83,6 +88,12 @@ export class Backlog<A extends Item> {
   /** How many items waited in the lane of this one at the last look. */
   aheadOf(item: A): number {
     return this.queue.size === 0 ? 0 : this.queue.laneOf(this.laneOf(item))?.size ?? 0
+  }
+
+  /** Whether any item waits in this lane. */
+  hasLane(name: string): boolean {
+    this.sortArrived()
+    return this.queue.laneOf(name) !== undefined
   }
 
   push(item: A): void {
@@ -153,7 +164,7 @@ export class Backlog<A extends Item> {
 
   private nextLane(): Lane<A> | undefined {
     const { queue } = this
-    for (const item of this.arrived.splice(0)) this.enqueue(item)
+    this.sortArrived()
     for (let count = 0; count < maxSetAside; count++) {
       const lane = queue.peek()
       if (lane === undefined) break
@@ -165,6 +176,10 @@ export class Backlog<A extends Item> {
       this.setAside(lane)
     }
     return undefined
+  }
+
+  private sortArrived(): void {
+    if (this.arrived.length > 0) { for (const item of this.arrived.splice(0)) this.enqueue(item) }
   }
 
   private enqueue(item: A): void {

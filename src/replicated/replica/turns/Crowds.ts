@@ -11,14 +11,18 @@ import type { Runnable } from "../../machine/Runnable.ts"
 import { togetherMs } from "./times.ts"
 
 /** So many lanes are a crowd. */
-const minLanes = 16
+export const crowdSize = 16
 
 /** The most origins and times that are remembered. */
 const maxGroups = 1024
 
 type Lanes = ReadonlySet<string>
 
-const isCrowd = (lanes: Lanes | undefined): boolean => lanes?.size === minLanes
+const isCrowd = (lanes: Lanes | undefined): boolean => lanes?.size === crowdSize
+
+/** Messages do not join a crowd of timers. One that repeats may never end, and each message would wait for a whole round. */
+export const kindOf = ({ procedure, sender }: Runnable): string =>
+  sender === undefined ? procedure : `sent ${procedure}`
 
 const always = (): boolean => true
 
@@ -26,11 +30,12 @@ export class Crowds {
   private readonly groups = new Recent<Set<string>>(maxGroups)
 
   /** Counts a run. Returns a test of whether it is in a crowd, since that may show only after further runs. */
-  join({ origin, procedure }: Runnable, lane: string, cameMs: number): () => boolean {
+  join(runnable: Runnable, lane: string, cameMs: number): () => boolean {
+    const { origin } = runnable
     const ofOrigin = origin === undefined ? undefined : this.add(`from ${origin}`, lane)
     // It must not make a crowd of the other runs that have come with it.
     if (isCrowd(ofOrigin)) return always
-    const ofTime = this.add(`at ${Math.floor(cameMs / togetherMs)} ${procedure}`, lane)
+    const ofTime = this.add(`at ${Math.floor(cameMs / togetherMs)} ${kindOf(runnable)}`, lane)
     return () => isCrowd(ofOrigin) || isCrowd(ofTime)
   }
 

@@ -4,7 +4,7 @@
  * Usually that is the earliest row. But if that one is slow, or more are due than a slice can take, the agenda goes through
  * the due rows and sorts them into lanes, which take turns. A row that was sent joins the lane of its sender or that of its
  * receiver, whichever has more rows. So neither a burst from one actor nor one for one actor holds up any other.
- * A burst from many actors for many others is [a crowd](../turns/Crowds.ts).
+ * A burst from many actors for many others is [a crowd](../turns/Crowds.ts), and most of a huge one waits in [the pool](Pool.ts).
  *
  * It changes under the time limit of a batch, so it is discarded with its evaluator.
  *
@@ -22,9 +22,11 @@ import type { DueCall } from "../../machine/Service.ts"
 import type { ServiceInstance } from "../../machine/ServiceInstance.ts"
 import { Backlog } from "../turns/Backlog.ts"
 import { lightMs } from "../turns/Costs.ts"
+import { kindOf } from "../turns/Crowds.ts"
 import { nameOfRun } from "../turns/names.ts"
 import { StoppedHook } from "../turns/RowHooks.ts"
 import type { Ticket, Turns } from "../turns/Turns.ts"
+import { Arrivals, PooledOwners, poolLane } from "./Pool.ts"
 import { SkippedRows } from "./SkippedRows.ts"
 
 /** A row to run. */
@@ -36,6 +38,7 @@ export interface Chosen {
 /** Rows that follow each other in their index, and share a lane. So a million timers of one actor take no memory. */
 interface Stretch extends Chosen {
   readonly lane: string
+  readonly isPooled?: boolean
   last: DueRow
   runs?: number
 }
@@ -57,7 +60,9 @@ const dueIndexes = ["due", "dueDate"] as const
 const areOwners = (value: unknown): value is readonly [string, string?] =>
   Array.isArray(value) && typeof value[0] === "string" && (value[1] === undefined || typeof value[1] === "string")
 
-const ownersIn = (owners: unknown): Pick<Runnable, "actor" | "sender"> => {
+type Owners = Pick<Runnable, "actor" | "sender">
+
+const ownersIn = (owners: unknown): Owners => {
   if (!areOwners(owners)) throw new TypeError('ownersOf must return a list of one or two strings, such as ["alice"]')
   const [actor, sender] = owners
   return { actor: shortened(actor), sender: sender === undefined ? undefined : shortened(sender) }
@@ -77,6 +82,8 @@ export class Agenda {
   private skipped = new SkippedRows<Stretch>()
   /** The long rows that an earlier evaluator has skipped, by name. */
   private readonly paused: Set<string>
+  private readonly pooled = new PooledOwners()
+  private readonly arrivals = new WeakMap<DueScan, Arrivals>()
   private readonly counts = new Map<string, number>()
   private readonly faultyHooks = new Set<string>()
   /** They wait here until the time limit of the batch is over. */
@@ -98,8 +105,7 @@ export class Agenda {
         endTurn: () => turns.endTurn(),
       },
       laneOf: ({ lane }) => lane,
-      isSlow: (stretch) =>
-        stretch.lane === stretch.runnable.actor && this.rows.has(stretch.row) && this.isSlow(stretch),
+      isSlow: (stretch) => this.isAtHome(stretch) && this.rows.has(stretch.row) && this.isSlow(stretch),
       wake,
     })
   }
@@ -221,6 +227,7 @@ export class Agenda {
     this.isBehind = false
     this.skipped = new SkippedRows()
     this.counts.clear()
+    this.pooled.clear()
   }
 
   /** Takes in what has happened since the last row was chosen. */
@@ -238,7 +245,8 @@ export class Agenda {
     }
     if (this.turn !== undefined) return
     if (waiting.size === 0 && this.hasSeenAll && !this.mayHideRows) return this.leaveLanes()
-    for (const scan of scans) scan.follow((row) => waiting.push(this.stretchOf(row, this.laneOf(row))))
+    if (!this.pooled.isEmpty && !waiting.hasLane(poolLane)) this.pooled.clear()
+    for (const scan of scans) scan.follow((row) => waiting.push(this.stretchOf(row, this.laneOf(this.ownersOf(row)))))
   }
 
   /** Sorts further due rows into their lanes. */
@@ -248,8 +256,8 @@ export class Agenda {
     for (const scan of scans) {
       let open: Stretch | undefined
       let count = 0
-      for (const row of waiting.size < knobs.maxAgendaRows ? scan.advance(evaluator) : []) {
-        const lane = this.laneOf(row)
+      for (const row of waiting.size < knobs.maxAgendaRows && !this.pooled.isFull ? scan.advance(evaluator) : []) {
+        const lane = this.laneOrPoolOf(row, scan)
         if (open?.lane === lane) {
           open.last = row
           open.runs = Math.min((open.runs ?? 1) + 1, rowsPerTurn)
@@ -268,10 +276,10 @@ export class Agenda {
       passed++
     ) {
       if (!this.isDue(first)) continue
-      if (!this.isSlow(first)) return first
+      if (!this.isSlow(first) && !this.mustFollowOwn(first)) return first
       this.endTurn()
-      // The other rows of its sender go on meanwhile.
-      this.waiting.push({ ...first, lane: first.runnable.actor })
+      // The other rows of its sender, or of the pool, go on meanwhile.
+      this.waiting.push({ ...first, lane: first.runnable.actor, isPooled: false })
     }
     return undefined
   }
@@ -286,7 +294,7 @@ export class Agenda {
     const { lane, last, row, runnable } = stretch
     if (last === row) return stretch
     this.turn = { lane, last, rows: this.rows.after(row, last).take(this.isLight(stretch) ? rowsPerTurn : 1).toArray() }
-    return { row, runnable, lane, last: row }
+    return { row, runnable, lane, isPooled: lane === poolLane, last: row }
   }
 
   private nextInTurn(): Stretch | undefined {
@@ -310,12 +318,41 @@ export class Agenda {
   }
 
   private stretchOf(row: DueRow, lane: string): Stretch {
-    return { row, runnable: this.runnableOf(row), lane, last: row }
+    return { row, runnable: this.runnableOf(row), lane, isPooled: lane === poolLane, last: row }
   }
 
-  private laneOf(row: DueRow): string {
-    const { actor, sender } = this.ownersOf(row)
-    if (sender === undefined) return actor
+  /** Whether so many rows wait in lanes that the further ones of a crowd join the pool. */
+  private get isCrowded(): boolean {
+    return this.waiting.size >= knobs.maxAgendaRows / 32
+  }
+
+  /** Whether a slow row waits for its turn where it is. Otherwise it moves to the lane of its actor. */
+  private isAtHome(stretch: Stretch): boolean {
+    if (stretch.lane !== poolLane) return stretch.lane === stretch.runnable.actor
+    return this.isCrowded && !this.mustFollowOwn(stretch)
+  }
+
+  /** Whether a row in the pool would pass an earlier one of its owner. */
+  private mustFollowOwn({ lane, runnable: { actor, sender } }: Stretch): boolean {
+    return lane === poolLane && sender === undefined && this.waiting.hasLane(actor)
+  }
+
+  /** The lane of a row that a scan has come to. */
+  private laneOrPoolOf(row: DueRow, scan: DueScan): string {
+    const owners = this.ownersOf(row)
+    const lane = this.laneOf(owners)
+    if (lane === poolLane || !this.isCrowded || this.waiting.hasLane(lane)) return lane
+    const arrivals = this.arrivals.get(scan) ?? new Arrivals()
+    this.arrivals.set(scan, arrivals)
+    arrivals.add(row.atMs, scan.presentOf(this.evaluator))
+    const isPooled = (arrivals.isDense && owners.sender === undefined) || arrivals.joins(kindOf(this.runnableOf(row)))
+    if (!isPooled) return lane
+    if (owners.sender === undefined) this.pooled.add(owners.actor)
+    return poolLane
+  }
+
+  private laneOf({ actor, sender }: Owners): string {
+    if (sender === undefined) return this.pooled.has(actor) ? poolLane : actor
     if (this.counts.size >= maxCounted) this.counts.clear()
     const from = `from ${sender}`
     return this.count(actor) > this.count(from) ? actor : from
@@ -365,7 +402,7 @@ export class Agenda {
   }
 
   /** If `ownersOf` throws, the row is its own owner. After a stop, all rows have one owner, so they keep their order. */
-  private ownersOf(row: DueRow): Pick<Runnable, "actor" | "sender"> {
+  private ownersOf(row: DueRow): Owners {
     const { key, table: { isBuiltIn, turns } } = row
     if (turns === undefined) return { actor: shortened(textOf(key)) }
     if (isBuiltIn) return ownersIn(turns.ownersOf(key))

@@ -75,7 +75,7 @@ export class Slice implements Pace {
   /** The services whose due rows it has left for lack of time. */
   private readonly cut = new Set<ServiceInstance>()
   private readonly usedMs = { calls: 0, due: 0 }
-  private readonly dueRuns = { light: 0, heavy: 0 }
+  private readonly dueRuns = { light: 0, heavy: 0, ms: 0 }
   /** The kinds of its own calls. */
   private readonly called = new Set<CallKind>()
   /** The size of the due tables before the call that is running, until an ordinary call is found. */
@@ -130,7 +130,8 @@ export class Slice implements Pace {
   /** Whether due rows have used up their slice. Only light rows need a long one to be worth a write to disk. */
   get isFullOfRows(): boolean {
     const { dueRuns, usedMs: { calls, due } } = this
-    if (dueRuns.heavy > dueRuns.light) return due >= sliceMs
+    // A first run is often heavy. If it ended the slice after a long look for rows, hardly any would run.
+    if (dueRuns.heavy > dueRuns.light) return dueRuns.ms >= sliceMs || due >= batchSliceMs
     return due >= batchSliceMs && (!this.isLong || calls + due >= wholeBatchMs)
   }
 
@@ -358,8 +359,10 @@ export class Slice implements Pace {
   }
 
   private count({ ms, run }: Timed): void {
-    if (run.reason._tag !== "Call") this.dueRuns[ms < lightMs ? "light" : "heavy"]++
-    else if (!this.called.has("ordinary")) this.called.add(this.isBulk(run) ? "bulk" : "ordinary")
+    if (run.reason._tag !== "Call") {
+      this.dueRuns[ms < lightMs ? "light" : "heavy"]++
+      if (ms < slowMs) this.dueRuns.ms += ms
+    } else if (!this.called.has("ordinary")) this.called.add(this.isBulk(run) ? "bulk" : "ordinary")
   }
 
   /** Call it right after the run. */
