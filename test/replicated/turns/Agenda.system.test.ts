@@ -66,7 +66,8 @@ const InTurns = serviceOf(ReplicatedService.inTurns(handle, {
     const [owner, sender] = key as unknown as [string, string]
     return sender === "" ? [owner] : [owner, sender]
   },
-  callOf: ({ owner }) => owner === "patient" ? { service: "House", procedure: "Long" } : undefined,
+  callOf: ({ id, owner }) =>
+    owner === "patient" || id.endsWith("patient") ? { service: "House", procedure: "Long" } : undefined,
   onStop: (state, chore, { message }) => end(state, chore, message),
 }))
 
@@ -264,6 +265,17 @@ it.effect.each([1, 2, 3, 4])(
       expect(byOwner(ran)).toEqual(byOwner(planned.map(({ id }) => id)))
     }).pipe(on(InTurns), (test) => Effect.andThen(Effect.sync(() => runs.length = 0), test)),
 )
+
+it.effect("in a huge crowd, a quick row waits for the slow one of its owner that is before it", () =>
+  Effect.gen(function* () {
+    shrinkAgenda()
+    const { Add } = yield* Plain.client
+    yield* Effect.andThen(Add({ chores: [chore("59 last", "0 patient", 60)] }), Effect.sleep("1 second"))
+    const own = [chore("59 last", "1 patient", 60), chore("59 last", "2", 0)]
+    yield* Add({ chores: [...many(600, (at) => chore(`${at}`, `crowd ${at}`, 1)), ...own] })
+    yield* Effect.sleep("5 seconds")
+    expect(runs.slice(-602).filter((id) => !id.startsWith("crowd"))).toEqual(["1 patient", "2"])
+  }).pipe(on(InTurns)))
 
 it.effect("a row that was sent does not join a crowd of rows that were not", () =>
   Effect.gen(function* () {

@@ -2,9 +2,8 @@
  * Chooses the due rows that a service handles next, at its leader.
  *
  * Usually that is the earliest row. But if that one is slow, or more are due than a slice can take, the agenda goes through
- * the due rows and sorts them into lanes, which take turns. A row that was sent joins the lane of its sender or that of its
- * receiver, whichever has more rows. So neither a burst from one actor nor one for one actor holds up any other.
- * A burst from many actors for many others is [a crowd](../turns/Crowds.ts), and most of a huge one waits in [the pool](Pool.ts).
+ * the due rows and sorts them into [lanes](RowLanes.ts), which take turns. A burst from many actors for many others is
+ * [a crowd](../turns/Crowds.ts).
  *
  * It changes under the time limit of a batch, so it is discarded with its evaluator.
  *
@@ -26,7 +25,7 @@ import { kindOf } from "../turns/Crowds.ts"
 import { nameOfRun } from "../turns/names.ts"
 import { StoppedHook } from "../turns/RowHooks.ts"
 import type { Ticket, Turns } from "../turns/Turns.ts"
-import { Arrivals, PooledOwners, poolLane } from "./Pool.ts"
+import { Arrivals, type Owners, pool, RowLanes } from "./RowLanes.ts"
 import { SkippedRows } from "./SkippedRows.ts"
 
 /** A row to run. */
@@ -51,16 +50,11 @@ interface Turn extends Pick<Stretch, "lane" | "last"> {
   readonly rows: Array<DueRow>
 }
 
-/** So many owners' rows are counted before the count begins again. */
-const maxCounted = 4096
-
 const dueIndexes = ["due", "dueDate"] as const
 
 /** A key that is cast to a tuple may have fewer parts than its author thinks. */
 const areOwners = (value: unknown): value is readonly [string, string?] =>
   Array.isArray(value) && typeof value[0] === "string" && (value[1] === undefined || typeof value[1] === "string")
-
-type Owners = Pick<Runnable, "actor" | "sender">
 
 const ownersIn = (owners: unknown): Owners => {
   if (!areOwners(owners)) throw new TypeError('ownersOf must return a list of one or two strings, such as ["alice"]')
@@ -82,9 +76,8 @@ export class Agenda {
   private skipped = new SkippedRows<Stretch>()
   /** The long rows that an earlier evaluator has skipped, by name. */
   private readonly paused: Set<string>
-  private readonly pooled = new PooledOwners()
+  private readonly lanes: RowLanes
   private readonly arrivals = new WeakMap<DueScan, Arrivals>()
-  private readonly counts = new Map<string, number>()
   private readonly faultyHooks = new Set<string>()
   /** They wait here until the time limit of the batch is over. */
   private readonly tickets: Array<Ticket> = []
@@ -105,9 +98,10 @@ export class Agenda {
         endTurn: () => turns.endTurn(),
       },
       laneOf: ({ lane }) => lane,
-      isSlow: (stretch) => this.isAtHome(stretch) && this.rows.has(stretch.row) && this.isSlow(stretch),
+      isSlow: (stretch) => this.staysIfSlow(stretch) && this.rows.has(stretch.row) && this.isSlow(stretch),
       wake,
     })
+    this.lanes = new RowLanes(this.waiting)
   }
 
   /** Whether it has rows that may be able to run now. */
@@ -226,8 +220,7 @@ export class Agenda {
     this.hasSeenAll = true
     this.isBehind = false
     this.skipped = new SkippedRows()
-    this.counts.clear()
-    this.pooled.clear()
+    this.lanes.clear()
   }
 
   /** Takes in what has happened since the last row was chosen. */
@@ -245,8 +238,10 @@ export class Agenda {
     }
     if (this.turn !== undefined) return
     if (waiting.size === 0 && this.hasSeenAll && !this.mayHideRows) return this.leaveLanes()
-    if (!this.pooled.isEmpty && !waiting.hasLane(poolLane)) this.pooled.clear()
-    for (const scan of scans) scan.follow((row) => waiting.push(this.stretchOf(row, this.laneOf(this.ownersOf(row)))))
+    this.lanes.forgetEmptyPool()
+    for (const scan of scans) {
+      scan.follow((row) => waiting.push(this.stretchOf(row, this.lanes.laneOf(this.ownersOf(row)))))
+    }
   }
 
   /** Sorts further due rows into their lanes. */
@@ -256,8 +251,8 @@ export class Agenda {
     for (const scan of scans) {
       let open: Stretch | undefined
       let count = 0
-      for (const row of waiting.size < knobs.maxAgendaRows && !this.pooled.isFull ? scan.advance(evaluator) : []) {
-        const lane = this.laneOrPoolOf(row, scan)
+      for (const row of this.lanes.areFull ? [] : scan.advance(evaluator)) {
+        const lane = this.laneOf(row, scan)
         if (open?.lane === lane) {
           open.last = row
           open.runs = Math.min((open.runs ?? 1) + 1, rowsPerTurn)
@@ -276,7 +271,7 @@ export class Agenda {
       passed++
     ) {
       if (!this.isDue(first)) continue
-      if (!this.isSlow(first) && !this.mustFollowOwn(first)) return first
+      if (!this.isSlow(first) && !this.lanes.wouldPass(first.lane, first.runnable)) return first
       this.endTurn()
       // The other rows of its sender, or of the pool, go on meanwhile.
       this.waiting.push({ ...first, lane: first.runnable.actor, isPooled: false })
@@ -294,7 +289,7 @@ export class Agenda {
     const { lane, last, row, runnable } = stretch
     if (last === row) return stretch
     this.turn = { lane, last, rows: this.rows.after(row, last).take(this.isLight(stretch) ? rowsPerTurn : 1).toArray() }
-    return { row, runnable, lane, isPooled: lane === poolLane, last: row }
+    return { row, runnable, lane, isPooled: lane === pool, last: row }
   }
 
   private nextInTurn(): Stretch | undefined {
@@ -318,50 +313,22 @@ export class Agenda {
   }
 
   private stretchOf(row: DueRow, lane: string): Stretch {
-    return { row, runnable: this.runnableOf(row), lane, isPooled: lane === poolLane, last: row }
-  }
-
-  /** Whether so many rows wait in lanes that the further ones of a crowd join the pool. */
-  private get isCrowded(): boolean {
-    return this.waiting.size >= knobs.maxAgendaRows / 32
-  }
-
-  /** Whether a slow row waits for its turn where it is. Otherwise it moves to the lane of its actor. */
-  private isAtHome(stretch: Stretch): boolean {
-    if (stretch.lane !== poolLane) return stretch.lane === stretch.runnable.actor
-    return this.isCrowded && !this.mustFollowOwn(stretch)
-  }
-
-  /** Whether a row in the pool would pass an earlier one of its owner. */
-  private mustFollowOwn({ lane, runnable: { actor, sender } }: Stretch): boolean {
-    return lane === poolLane && sender === undefined && this.waiting.hasLane(actor)
+    return { row, runnable: this.runnableOf(row), lane, isPooled: lane === pool, last: row }
   }
 
   /** The lane of a row that a scan has come to. */
-  private laneOrPoolOf(row: DueRow, scan: DueScan): string {
+  private laneOf(row: DueRow, scan: DueScan): string {
     const owners = this.ownersOf(row)
-    const lane = this.laneOf(owners)
-    if (lane === poolLane || !this.isCrowded || this.waiting.hasLane(lane)) return lane
-    const arrivals = this.arrivals.get(scan) ?? new Arrivals()
-    this.arrivals.set(scan, arrivals)
-    arrivals.add(row.atMs, scan.presentOf(this.evaluator))
-    const isPooled = (arrivals.isDense && owners.sender === undefined) || arrivals.joins(kindOf(this.runnableOf(row)))
-    if (!isPooled) return lane
-    if (owners.sender === undefined) this.pooled.add(owners.actor)
-    return poolLane
+    return this.lanes.laneOf(owners, () => {
+      const arrivals = this.arrivals.get(scan) ?? new Arrivals()
+      this.arrivals.set(scan, arrivals)
+      return arrivals.joins(owners, row.atMs, scan.presentOf(this.evaluator), () => kindOf(this.runnableOf(row)))
+    })
   }
 
-  private laneOf({ actor, sender }: Owners): string {
-    if (sender === undefined) return this.pooled.has(actor) ? poolLane : actor
-    if (this.counts.size >= maxCounted) this.counts.clear()
-    const from = `from ${sender}`
-    return this.count(actor) > this.count(from) ? actor : from
-  }
-
-  private count(lane: string): number {
-    const count = (this.counts.get(lane) ?? 0) + 1
-    this.counts.set(lane, count)
-    return count
+  /** Whether a slow row waits for its turn where it is. Otherwise it moves to the lane of its actor. */
+  private staysIfSlow({ lane, runnable }: Stretch): boolean {
+    return lane === pool ? this.lanes.areCrowded && !this.lanes.wouldPass(lane, runnable) : lane === runnable.actor
   }
 
   // Rows.
