@@ -277,6 +277,16 @@ it.effect("in a huge crowd, a quick row waits for the slow one of its owner that
     expect(runs.slice(-602).filter((id) => !id.startsWith("crowd"))).toEqual(["1 patient", "2"])
   }).pipe(on(InTurns)))
 
+it.effect("a large burst of slow rows gets few short tries, since each has all rows sorted again", () =>
+  Effect.gen(function* () {
+    runs.length = 0
+    yield* (yield* Plain.client).Add({ chores: many(3000, (at) => chore(`${at}`, `${at}`, 30)) })
+    yield* Effect.sleep("10 seconds")
+    const { size } = yield* done
+    expect(size).toBeGreaterThan(200)
+    expect(runs.length - size).toBeLessThan(20)
+  }).pipe(on(InTurns)))
+
 it.effect("a row that was sent does not join a crowd of rows that were not", () =>
   Effect.gen(function* () {
     const crowd = many(3000, (at) => chore(`${at}`, `${at}`, 0.5, { dueMs: at / 10 }))

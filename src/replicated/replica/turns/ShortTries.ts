@@ -19,6 +19,9 @@ const maxRemembered = 4096
 const maxFailedRows = 128
 const minuteMs = 60_000
 
+/** A try counts once for each so many rows that were sorted. Otherwise a large burst would spend its time on tries alone. */
+const sortedPerTry = 256
+
 const nameOf = ({ actor, procedure }: Named): string => `${procedure} ${actor}`
 
 export class ShortTries {
@@ -46,9 +49,9 @@ export class ShortTries {
     return !this.failed.isEmpty && this.failed.get(nameOf(run)) !== undefined
   }
 
-  fail(run: Named): void {
+  fail(run: Named, sortedRows: number): void {
     this.failed.set(nameOf(run), true)
-    if (run.isDue) this.failedRowsLike(run).count++
+    if (run.isDue) this.failedRowsLike(run).count += Math.max(1, sortedRows / sortedPerTry)
   }
 
   /** From now on the actor speaks for itself. */

@@ -283,9 +283,9 @@ export class Turns {
     this.slow = { endMs: this.nowMs(), ms, totalMs: this.slow.totalMs + ms }
   }
 
-  /** Notes a short try that was stopped. Quick work goes before the next one. */
-  failedShortTry(runnable: Named): void {
-    this.shortTries.fail(runnable)
+  /** Notes a short try that was stopped, and how many due rows must be sorted again. Quick work goes before the next one. */
+  failedShortTry(runnable: Named, sortedRows = 0): void {
+    this.shortTries.fail(runnable, sortedRows)
     this.triedMs = this.nowMs()
   }
 

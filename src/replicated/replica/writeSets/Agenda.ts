@@ -113,6 +113,10 @@ export class Agenda {
     return this.rows.tables.some(({ turns }) => turns !== undefined)
   }
 
+  get sortedRows(): number {
+    return this.waiting.size
+  }
+
   /** The slow row that has the turn. */
   get slow(): Chosen | undefined {
     return this.waiting.slow

@@ -55,6 +55,11 @@ export class Agendas {
     return this.behind.size > 0
   }
 
+  /** How many rows wait in lanes. */
+  get sortedRows(): number {
+    return this.agendas.values().reduce((sum, { sortedRows }) => sum + sortedRows, 0)
+  }
+
   /** The slow row that has the turn. */
   get slow(): Located | undefined {
     for (const [service, { slow }] of this.agendas) if (slow !== undefined) return { ...slow, service }

@@ -112,6 +112,10 @@ export class Slice implements Pace {
     return this.plan._tag === "SlowRow" || this.with.agendas.areBehind
   }
 
+  get sortedRows(): number {
+    return this.with.agendas.sortedRows
+  }
+
   /** The procedure of each run. */
   get procedures(): ReadonlyArray<string> {
     return this.runs.map(({ runnable }) => runnable.procedure)

@@ -203,9 +203,9 @@ export class TimeLimits {
   }
 
   /** Finds more time for the run that was under way. If it has had its time already, it dies at its next try. */
-  private stopped({ elapsedMs, plan, runs }: Slice, limitMs: number): Spoiled {
+  private stopped({ elapsedMs, plan, runs, sortedRows }: Slice, limitMs: number): Spoiled {
     if (plan._tag !== "Quick" && this.isShortTry(plan.runnable)) {
-      this.with.turns.failedShortTry(plan.runnable)
+      this.with.turns.failedShortTry(plan.runnable, sortedRows)
       return tryAgain
     }
     const last = runs.at(-1)
