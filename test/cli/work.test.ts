@@ -70,8 +70,8 @@ describe("synod queues, for jobs with one orderBy", () => {
   inCluster("does not claim to cancel a job that has failed", function* () {
     yield* enqueueTwo
     const { id } = (yield* All.list({ queue })).jobs[0]!
-    expect(yield* said(jobs.cancel(queue, id))).toEqual(["the job is cancelled"])
-    expect(yield* Effect.andThen(later, said(jobs.cancel(queue, id)))).toEqual([
+    expect(yield* said(jobs.cancel(queue, id, false))).toEqual(["the job is cancelled"])
+    expect(yield* Effect.andThen(later, said(jobs.cancel(queue, id, false)))).toEqual([
       expect.stringContaining("failed already"),
     ])
   }, options)

@@ -45,6 +45,7 @@ import { expireAll, type Expiring, InFlightLimiter } from "./PendingRequest.ts"
 import type { ReplicatedClientService } from "./ReplicatedClientService.ts"
 import { Link, type LinkUser } from "./Link.ts"
 import { type Fork, Route } from "./Route.ts"
+import { siblings } from "./siblings.ts"
 import { SpareLanes } from "./SpareLanes.ts"
 import { LongWaits, type OpenStream } from "./streams.ts"
 import { memory, type Transport } from "./Transport.ts"
@@ -173,6 +174,12 @@ export const makeRouted: (
       watch: router.watch,
       partitions: router,
     }
+    const make = Effect.flatMap(
+      Effect.scope,
+      (scope) =>
+        Effect.setContext(makeRouted(transports, options, transportTo), Context.add(context, Scope.Scope, scope)),
+    )
+    siblings.set(client.live, make)
     return options.metrics ? yield* measured(client) : client
   },
   inFlatMemory,

@@ -1,13 +1,13 @@
 import { expect, it } from "@effect/vitest"
 import { Deadlines } from "../../../src/internal/time/Deadlines.ts"
 import type { Lane } from "../../../src/replicated/client/calls.ts"
-import { InFlightLimiter } from "../../../src/replicated/client/PendingRequest.ts"
+import { type Expiring, InFlightLimiter } from "../../../src/replicated/client/PendingRequest.ts"
 import { SpareLanes } from "../../../src/replicated/client/SpareLanes.ts"
 import { SeededRandom } from "../../../src/replicated/machine/EntryContext.ts"
 
 /** Lanes whose requests end only when the test says so. No deadline ever comes. */
 const makeClient = () => {
-  const deadlines = new Deadlines(1000, { after: () => () => {}, nowMs: () => 0 }, () => {})
+  const deadlines = new Deadlines<Expiring>(1000, { after: () => () => {}, nowMs: () => 0 }, () => {})
   const makeLane = () => ({ limiter: new InFlightLimiter(deadlines) }) as Lane
   const timers: Array<() => void> = []
   const [usual, spares] = [makeLane(), new SpareLanes(makeLane, (_, then) => (timers.push(then), () => {}))]
@@ -62,7 +62,7 @@ it("a request that finds the spare lanes full takes the next free place there, b
   }
   const later = send("later")
   expect(later.begun).toBe(0)
-  running[1024].end(true)
+  running[1024]!.end(true)
   expect(later.begun).toBe(1)
 })
 

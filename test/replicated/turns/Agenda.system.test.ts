@@ -254,7 +254,7 @@ it.effect.each([1, 2, 3, 4])(
       const draw = (bound: number) => Math.floor(random.nextDouble() * bound)
       const chores = many(900, (at) =>
         chore(`${draw(300)}`, `${at}`, draw(12) === 0 ? 30 : [0, 1, 4][draw(3)]!, {
-          dueMs: [0, 150, draw(3000)][draw(3)],
+          dueMs: [0, 150, draw(3000)][draw(3)]!,
         }))
       yield* (yield* Plain.client).Add({ chores })
       yield* Effect.sleep("60 seconds")

@@ -26,8 +26,7 @@ const seeds = [...Array(20).keys()]
 it("it can be cleared and used again after a stop has left its tree half changed", () => {
   const queue = make()
   for (let id = 0; id < 100; id++) queue.push(`lane ${id}`, { procedure: "P", ms: 1, id })
-  const { _root: root } = queue.peek()!.place!.procedure.places as any
-  root.children[1] = undefined
+  Reflect.get(queue.peek()!.place!.procedure.places, "_root").children[1] = undefined
   expect(queue.clear()).toHaveLength(100)
   queue.push("again", { procedure: "P", ms: 1, id: 7 })
   expect([take(queue)?.id, take(queue)]).toEqual([7, undefined])
