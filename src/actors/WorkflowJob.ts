@@ -5,12 +5,14 @@
  */
 import { Effect, Schedule, type Schema } from "effect"
 import type { Workflow } from "effect/workflow"
+import { Starter } from "../effect/workflow/Starter.ts"
 import * as WorkflowEngine from "../effect/workflow/WorkflowEngine.ts"
 import * as Job from "./Job.ts"
+import { Waiting } from "./jobs/Waiting.ts"
 
 /**
  * A job that starts a workflow, and waits for its result. Some process must run the workflow's Layer. Up to 256 are under way
- * at once.
+ * at once, apart from those that are suspended. Cancelling the job ends only the wait.
  */
 export const make = <
   const Name extends string,
@@ -28,5 +30,11 @@ export const make = <
     // A workflow retries by itself, and keeps its result.
     retry: Schedule.recurs(0),
     concurrency: 256,
-    run: (payload) => Effect.provide(workflow.execute(payload), WorkflowEngine.layer()),
+    run: (payload) =>
+      Waiting.use(({ begin, hasWaited }) =>
+        workflow.execute(payload).pipe(
+          Effect.provideService(Starter, { isStarted: hasWaited, onSuspended: begin }),
+          Effect.provide(WorkflowEngine.layer()),
+        )
+      ),
   })

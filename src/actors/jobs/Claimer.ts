@@ -7,7 +7,7 @@
  *
  * @module
  */
-import { Array as Arr, Clock, Effect, Order, Random } from "effect"
+import { Array as Arr, Clock, Effect, Latch, Order, Random } from "effect"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { maxKeyLength } from "../limits.ts"
 import type { Feed, Feeds } from "./Feed.ts"
@@ -33,6 +33,9 @@ const overdueMs = 1000
 
 /** A report that takes this long is likely to wait for a transaction. */
 const slowReportMs = 500
+
+/** So many attempts that only wait give up their places together. */
+const displacedAtOnce = 8
 
 /** The end of an attempt, and whether it has made the next job of its lane ready. */
 interface End {
@@ -72,6 +75,8 @@ export class Claimer {
   /** The attempts of this worker in this partition, and how long the latest one took. */
   private held = 0
   private attemptMs = Infinity
+  /** Each of these ends an attempt that only waits. */
+  private readonly displaceable = new Set<() => void>()
   private wasTrial = false
   /** When an outdated worker last found jobs ready. */
   private lookedMs = -Infinity
@@ -115,8 +120,16 @@ export class Claimer {
     return Effect.map(Effect.yieldNow, () => {
       this.feeds.news.closeUnsafe()
       for (const line of this.lines) this.endCheck(line)
+      this.displaceWaiting()
       return this.waitingLines()
     })
+  }
+
+  /** Takes the places of the attempts that have waited longest, if other jobs need some. */
+  private displaceWaiting(): void {
+    const { displaceable, lines } = this
+    if (displaceable.size === 0 || this.room > 0 || !lines.some(({ feed }) => feed.demand.isReady)) return
+    for (const displace of displaceable.values().take(displacedAtOnce)) displace()
   }
 
   private serve(line: Line, rivals: number) {
@@ -151,7 +164,7 @@ export class Claimer {
     )
   }
 
-  /** The lines that are worth a claim, those with fewer running attempts first. */
+  /** The lines that are worth a claim. The one whose next actor has the fewest running attempts comes first. */
   private waitingLines(): ReadonlyArray<Line> {
     const isElsewhere = this.node !== null &&
       this.lines.some(({ feed: { demand } }) => demand.node !== null && demand.node !== this.node)
@@ -160,7 +173,7 @@ export class Claimer {
       const hasJobs = line.feed.demand.isReady || this.untilTrialMs(line) === 0
       return line.check?.isResting !== true && (hasRoom && hasJobs || this.untilOverdueMs(line) <= 0)
     })
-    return Arr.sortWith(waiting, ({ feed }) => feed.demand.running, Order.Number)
+    return Arr.sortWith(waiting, ({ feed }) => feed.demand.leastRunning, Order.Number)
   }
 
   private untilTrialMs({ feed: { demand: { isPrime, suspectMs } } }: Line): number {
@@ -287,7 +300,14 @@ export class Claimer {
   private start(line: Line, job: Claimed, lease: Lease, isTrial: boolean) {
     const beganMs = monotonicMs(this.clock)
     this.held++
-    const started = this.runner.start(job, lease, isTrial, (isLast) => {
+    const displaced = Latch.makeUnsafe(false)
+    const displace = () => void displaced.openUnsafe()
+    const onWaiting = () => {
+      this.displaceable.add(displace)
+      this.feeds.news.openUnsafe()
+    }
+    const onEnd = (isLast: boolean) => {
+      this.displaceable.delete(displace)
       const end = { freesLane: isLast && job.hasNext }
       this.held--
       this.attemptMs = monotonicMs(this.clock) - beganMs
@@ -295,7 +315,8 @@ export class Claimer {
       line.ends.push(end)
       line.feed.demand = afterEnd(line.feed.demand, end)
       this.feeds.news.openUnsafe()
-    })
+    }
+    const started = this.runner.start(job, lease, isTrial, { displaced, onWaiting, onEnd })
     return Effect.map(started, (fiber): Started => {
       fiber.addObserver(() => line.reporting.delete(job.held))
       return { fiber, job }

@@ -23,6 +23,7 @@ const noDemand: Demand = {
   suspectMs: null,
   isPrime: false,
   running: 0,
+  leastRunning: 0,
   node: null,
   losses: 0,
   pausedUntilMs: null,

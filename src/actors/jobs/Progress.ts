@@ -73,6 +73,8 @@ export const Progress = Schema.Struct({
   losses: Schema.Natural,
   /** How many attempts in a row a worker has given back, because it was stopped. */
   interruptions: Schema.optionalKey(Schema.Natural),
+  /** Present once an attempt has given up its place. See `Waiting.ts`. */
+  hasWaited: Schema.optionalKey(Schema.Literal(true)),
   /** Present from a loss until an attempt has finished. */
   isLost: Schema.optionalKey(Schema.Literal(true)),
   /** Only a suspect has it: for how long its next attempt must have a process to itself. See `Trials.ts`. */

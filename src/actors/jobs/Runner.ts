@@ -12,6 +12,8 @@ import {
   Fiber,
   FiberSet,
   Formatter,
+  type Latch,
+  Number as Num,
   Option,
   Result,
   Schedule,
@@ -21,7 +23,8 @@ import { logSafely } from "../../internal/logging.ts"
 import { messageOf, unprintable } from "../../internal/messageOf.ts"
 import { limitStalls } from "../../internal/time/stalls.ts"
 import { isHuge, trimmed } from "../../internal/trimmed.ts"
-import type { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
+import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
+import { withOwnLiveQueries } from "../../replicated/client/siblings.ts"
 import { shortenDefect } from "../../replicated/machine/longDefects.ts"
 import { toMs } from "../../services/stores/rows.ts"
 import { HostCommand } from "../../services/workers.ts"
@@ -39,6 +42,7 @@ import { reasonOf } from "./reasonOf.ts"
 import { Retries, type Verdict } from "./Retries.ts"
 import { catchStraysOfJobs, containing, hasCalledExit } from "./strays.ts"
 import { Trials } from "./Trials.ts"
+import { pauseMsAfter, Waiting } from "./Waiting.ts"
 import type { Work } from "./Work.ts"
 
 /** How long a worker that stops tries to report. A node waits a little longer for it. */
@@ -76,15 +80,18 @@ const blocked =
   "ends, because it has stood still for too long while a job ran, or after one; look for an endless loop in " +
   'the jobs that "synod queues list" shows with a lost attempt, or behind a forgotten await. Lower "concurrency" if jobs block'
 
-/** An attempt that blocks cannot be interrupted. A node has more to lose than a worker, so it waits for the whole timeout. */
+/** A node may stand still for so long at most. */
+const maxNodeStallMs = 60_000
+
+/** An attempt that blocks cannot be interrupted. A node has more to lose than a worker, so it waits for its timeout. */
+export const stallMsOfNode = (timeout: Duration.Duration): number =>
+  Num.clamp(Duration.toMillis(timeout), { minimum: leaseMs, maximum: maxNodeStallMs })
+
 const limitBlocking = ({ timeout }: Work): Effect.Effect<void, never, Scope.Scope> =>
   Effect.flatMap(HostCommand, (command) => {
     if (command === undefined) return Effect.void
-    return limitStalls(command === "work" ? maxWorkerStallMs : Math.max(leaseMs, Duration.toMillis(timeout)), blocked)
+    return limitStalls(command === "work" ? maxWorkerStallMs : stallMsOfNode(timeout), blocked)
   })
-
-/** A node may stand still for so long between its attempts. */
-const maxNodeStallMs = 60_000
 
 /** A promise that an attempt has not awaited may block at any later time. */
 const limitLateBlocking: Effect.Effect<void, never, Scope.Scope> = Effect.flatMap(HostCommand, (command) => {
@@ -117,6 +124,15 @@ const ended = (ending: Ending): Extract<Outcome, { readonly _tag: "Ended" }> => 
 
 const notBegun: Conclusion = { _tag: "Declined", fault: null }
 
+/** The place of an attempt among the workers. */
+export interface Place {
+  /** Called when the attempt only waits. After that, `displaced` may open, and ends it. */
+  readonly onWaiting: () => void
+  readonly displaced: Latch.Latch
+  /** Called right before its end is reported. It learns whether that ends the job. */
+  readonly onEnd: (isLast: boolean) => void
+}
+
 export class Runner {
   readonly work: Work
   readonly trials: Trials
@@ -127,17 +143,28 @@ export class Runner {
   private readonly attempts: FiberSet.FiberSet<void, never>
   /** Limits stalls from the first attempt on. */
   private readonly watch: Effect.Effect<void>
+  /** The client of the attempts. Their live queries must not delay those of workers, or of other jobs. */
+  private readonly client: ReplicatedClient["Service"]
 
   /** When the scope closes, the attempts are interrupted, and their jobs are free for other workers at once. */
-  static readonly make: (work: Work) => Effect.Effect<Runner, never, Scope.Scope> = Effect.fnUntraced(function* (work) {
-    yield* catchStraysOfJobs
-    // This starts the watching thread now. Starting it with the first attempt would hold up calls.
-    yield* Effect.scoped(limitBlocking(work))
-    const watch = yield* Effect.cached(Scope.provide(limitLateBlocking, yield* Effect.scope))
-    return new Runner(work, yield* Trials.ofProcess, yield* FiberSet.make<void, never>(), watch)
-  })
+  static readonly make: (work: Work) => Effect.Effect<Runner, never, ReplicatedClient | Scope.Scope> = Effect
+    .fnUntraced(function* (work) {
+      yield* catchStraysOfJobs
+      // This starts the watching thread now. Starting it with the first attempt would hold up calls.
+      yield* Effect.scoped(limitBlocking(work))
+      const watch = yield* Effect.cached(Scope.provide(limitLateBlocking, yield* Effect.scope))
+      const client = yield* withOwnLiveQueries(yield* ReplicatedClient)
+      return new Runner(work, yield* Trials.ofProcess, yield* FiberSet.make<void, never>(), watch, client)
+    })
 
-  private constructor(work: Work, trials: Trials, attempts: Runner["attempts"], watch: Effect.Effect<void>) {
+  private constructor(
+    work: Work,
+    trials: Trials,
+    attempts: Runner["attempts"],
+    watch: Effect.Effect<void>,
+    client: Runner["client"],
+  ) {
+    this.client = client
     this.watch = watch
     this.work = work
     this.trials = trials
@@ -145,14 +172,14 @@ export class Runner {
     this.attempts = attempts
   }
 
-  /** Begins an attempt. `onEnd` runs right before its end is reported, and learns whether that ends the job. */
+  /** Begins an attempt. */
   start(
     job: Claimed,
     lease: Lease,
     isTrial: boolean,
-    onEnd: (isLast: boolean) => void,
+    place: Place,
   ): Effect.Effect<Fiber.Fiber<void>, never, ReplicatedClient> {
-    const attempt = this.trials.run(this.perform(job, lease, onEnd), isTrial ? lease.acquit : undefined)
+    const attempt = this.trials.run(this.perform(job, lease, place), isTrial ? lease.acquit : undefined)
     const { entry: [actor], id } = job.held
     const started = FiberSet.run(this.attempts, Effect.annotateLogs(attempt, { job: this.work.name, id, actor }))
     return Effect.map(Effect.andThen(Effect.uninterruptible(this.watch), started), (fiber) => {
@@ -162,13 +189,22 @@ export class Runner {
     })
   }
 
-  private perform(job: Claimed, lease: Lease, onEnd: (isLast: boolean) => void) {
+  private perform(job: Claimed, lease: Lease, { displaced, onEnd, onWaiting }: Place) {
     let conclusion: Conclusion = { _tag: "Interrupted" }
     const report = Effect.suspend(() => this.report(job, lease, conclusion))
+    const waiting: Waiting = {
+      hasWaited: job.hasWaited === true,
+      begin: Effect.sync(() => {
+        conclusion = { _tag: "Waits", pauseMs: 0 }
+        onWaiting()
+      }),
+    }
+    const attempt = Effect.provideService(paced(this.begin(job, lease)), Waiting, waiting)
+    const displacement = Effect.as<Conclusion>({ _tag: "Waits", pauseMs: pauseMsAfter(job.attempt) })(displaced.await)
     return Effect.gen({ self: this }, function* () {
       const result = lease.leftMs <= 0
         ? notBegun
-        : yield* Effect.raceFirst(paced(this.begin(job, lease)), lease.keep(this.intake))
+        : yield* Effect.raceAllFirst([attempt, lease.keep(this.intake), displacement])
       if (typeof result !== "string") conclusion = result
       onEnd(conclusion._tag === "Ended")
       // An attempt without a lease counts as lost. Otherwise one that blocks its process would run again for ever.
@@ -212,6 +248,7 @@ export class Runner {
       return Effect.isEffect(running) ? running : Effect.die(new Error(noEffect))
     }).pipe(
       Effect.scoped,
+      Effect.provideService(ReplicatedClient, this.client),
       abandonedAfter(Duration.max(timeout, minStopTime), lease),
       Effect.timeoutOrElse({ duration: timeout, orElse: () => Effect.fail(new Cause.TimeoutError(tooLong())) }),
       Effect.provideService(Schedule.CurrentMetadata, this.retries.metadataOf(id, history)),

@@ -79,6 +79,7 @@ function* beginAttempt(outbox: Outbox, job: Lifecycle.Begun, { node, wants }: Cl
   const claimed: Claimed = {
     held,
     attempt: attempts + 1,
+    ...job.progress.hasWaited && { hasWaited: true },
     payload: payload.length > maxInlineLength ? payload.length : payload,
     history,
     hasNext: Outbox.hasNext(Table.unlocked(outbox), job),

@@ -195,11 +195,13 @@ function* exited(type: Type, outbox: Outbox, job: Begun, now: Now): Program<Outb
 }
 
 function interrupted(type: Type, outbox: Outbox, job: Begun, now: Now): Program<Outbox> {
+  const lease = leaseOf(job.progress) ?? violated("a job without a lease was given back")
   const { interruptions = 0 } = job.progress
+  if (ageAbove(lease.renewals) > limits.harmlessAgeMs) return makeReady(type, outbox, job, now)
   if (interruptions < limits.maxInterruptions) {
     return makeReady(type, outbox, changed(job, { interruptions: interruptions + 1 }), now)
   }
-  return lose(type, outbox, job, leaseOf(job.progress) ?? violated("a job without a lease was given back"), now)
+  return lose(type, outbox, job, lease, now)
 }
 
 /** Takes the outcome of the attempt that holds the lease. */
@@ -216,6 +218,10 @@ export function* settle(type: Type, outbox: Outbox, job: Begun, outcome: Outcome
     }
     case "Interrupted":
       return yield* interrupted(type, outbox, readable(job), now)
+    case "Waits": {
+      const progress: Progress = { ...cleared, hasWaited: true }
+      return yield* pause(type, outbox, { ...readable(job), progress }, now.dateMs + outcome.pauseMs, now)
+    }
     case "Exited":
       return yield* exited(type, outbox, { ...readable(job), progress: cleared }, now)
     case "Declined": {

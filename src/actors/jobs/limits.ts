@@ -17,6 +17,9 @@ export const maxLosses = 3
 /** A job may be given back this often in a row. After that it may be what stops its workers, so each further time is a loss. */
 export const maxInterruptions = 10
 
+/** An attempt that has lasted this long is unlikely to be what has stopped its worker. */
+export const harmlessAgeMs = 600_000
+
 /** A job that is lost this often is set aside in any case. */
 export const maxSharedLosses = 10
 

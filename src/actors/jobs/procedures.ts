@@ -24,6 +24,8 @@ export const Demand = Schema.Struct({
   /** Whether that is a prime suspect. */
   isPrime: Schema.Boolean,
   running: Schema.Natural,
+  /** The fewest running attempts of an actor that has a job ready. */
+  leastRunning: Schema.Natural,
   /** The node on which the latest of those attempts runs. The other nodes take none. */
   node: Schema.NullOr(Schema.String),
   /** The most losses of a job that has not finished an attempt since its latest loss. */
@@ -75,6 +77,8 @@ export const Claimed = Schema.Struct({
   history: Schema.NullOr(History),
   /** Whether another job waits in its lane. */
   hasNext: Schema.Boolean,
+  /** See `Waiting.ts`. */
+  hasWaited: Schema.optionalKey(Schema.Literal(true)),
   /** How much longer than usual its lease lasts. */
   extensionMs: Schema.optionalKey(Schema.Natural),
   /** Only a suspect has it: how long it needs its process to itself, and an age above that of its last loss. */
@@ -88,6 +92,8 @@ export const Outcome = Schema.Union([
   Schema.TaggedStruct("Failed", { error: Schema.String, pauseMs: Schema.Natural, history: History }),
   /** It was told to stop, or its worker stops. */
   Schema.TaggedStruct("Interrupted", {}),
+  /** It has only waited, and gives up its place. See `Waiting.ts`. */
+  Schema.TaggedStruct("Waits", { pauseMs: Schema.Natural }),
   /** It has called `exit`, and was stopped in place of its process. */
   Schema.TaggedStruct("Exited", {}),
   /** It has not begun, so it does not count. With a `fault`, the worker cannot read the job. */

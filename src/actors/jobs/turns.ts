@@ -56,6 +56,9 @@ function* round(
   }
 }
 
+const runningOf = (outbox: Outbox, job: string, { actor }: Begun): number =>
+  Table.count(searched(outbox), { index, prefix: [job, "running", positionOf(actor)] })
+
 /** The search ends at the first actor that has none running, which is soon. */
 const nextOfActors = (
   outbox: Outbox,
@@ -67,7 +70,7 @@ const nextOfActors = (
   let best: { readonly next: Begun; readonly running: number } | undefined
   const first = (after?: string) => firstIn(outbox, job, line, after)
   for (const next of round(first, ({ actor }) => actor, after).take(maxJobsPerCall).filter(isFree)) {
-    const running = Table.count(searched(outbox), { index, prefix: [job, "running", positionOf(next.actor)] })
+    const running = runningOf(outbox, job, next)
     if (running === 0) return next
     if (best === undefined || running < best.running) best = { next, running }
   }
@@ -124,8 +127,10 @@ export const demandOf = (observed: Outbox, job: string, partition: number): Dema
   const lease = leaseOf(begunIn(latest)?.progress)
   const lost = begunIn(Table.first(outbox, { index: "jobLosses", prefix: [job], reverse: true }))
   const suspects = lineOfSuspects(outbox, job)
+  const next = nextOfActors(outbox, job, "ready", "", () => true)
   return {
-    isReady: firstIn(outbox, job, "ready") !== undefined,
+    isReady: next !== undefined,
+    leastRunning: next === undefined ? 0 : runningOf(outbox, job, next),
     suspectMs: firstIn(outbox, job, suspects)?.progress.aloneMs ?? null,
     isPrime: suspects === "prime",
     running: Table.count(outbox, { index, prefix: [job, "running"] }),

@@ -16,6 +16,7 @@ import type { Result } from "../../services/stores/workflow/procedures.ts"
 import { orOlder, retryThroughOutage } from "../calls.ts"
 import * as Json from "./json.ts"
 import { currentRun } from "./Run.ts"
+import { Starter } from "./Starter.ts"
 import { makeShared, serve, type Shared, type SharedOptions } from "./runner.ts"
 
 export type { SharedOptions as Options } from "./runner.ts"
@@ -47,6 +48,12 @@ const starting = ({ group, signals }: Shared): Part<"execute" | "poll" | "awaitC
   const awaitResult = (key: string, needsEnd: boolean) =>
     signals.until(needsEnd ? signal.end(key) : signal.result(key), Effect.flatMap(poll(key), accept(needsEnd)))
 
+  /** Waits until an execution is suspended or has ended, and says which. */
+  const suspends = Effect.fnUntraced(function* (key: string, known: Result) {
+    const { isFinal } = (yield* accept(false)(known)) ?? (yield* awaitResult(key, false))
+    return !isFinal
+  })
+
   /** A full group starts nothing, but it still has the executions that were started before. */
   const unlessKnown = <E>(key: string, start: Effect.Effect<Result, E>) =>
     Effect.catchIf(
@@ -71,10 +78,12 @@ const starting = ({ group, signals }: Shared): Part<"execute" | "poll" | "awaitC
     })
     const asked = { workflow: workflow._tag, id, payload, parent: detached === true ? null : run?.lease.key ?? null }
     const start = orOlder(group.Execute({ ...asked, ...yield* tracing }), () => orPending(group.Start(asked)))
-    const known = yield* ask(asked.parent === null ? unlessKnown(key, start) : start)
+    const { isStarted, onSuspended } = yield* Starter
+    const known = yield* isStarted ? poll(key) : ask(asked.parent === null ? unlessKnown(key, start) : start)
     if (discard) return yield* Effect.asVoid(record("null"))
     // Effect would ask again and again while the execution is suspended. Only a parent or a schedule needs to know of that.
     const needsEnd = options.parent === undefined && workflow.suspendedRetrySchedule === undefined
+    if (onSuspended !== undefined && (yield* suspends(key, known))) yield* onSuspended
     const wait = awaitResult(key, needsEnd)
     const result = (yield* accept(needsEnd)(known)) ?? (yield* run?.idly(wait) ?? wait)
     if (result.isFinal) yield* record(result.json)

@@ -1,7 +1,8 @@
 /** Attempts that block their process for a while. */
-import { expect } from "@effect/vitest"
-import { Effect } from "effect"
+import { expect, it } from "@effect/vitest"
+import { Duration, Effect } from "effect"
 import { busyFor } from "@synod/synod/testing"
+import { stallMsOfNode } from "../../../src/actors/jobs/Runner.ts"
 import { inCluster, textsOf } from "../fixture.ts"
 import { probe, reporting } from "./fixture.ts"
 
@@ -13,6 +14,11 @@ for (const [when, wait] of [["at their start", Effect.void], ["after a wait", Ef
     expect([(yield* textsOf("ann")).length, events.filter((event) => !event.endsWith(" 1"))]).toEqual([16, []])
   }, { services: reporting(job) })
 }
+
+it("a node may stand still for an attempt's timeout, but an endless one does not turn its watchdog off", () => {
+  const timeouts = [Duration.seconds(2), Duration.seconds(40), Duration.days(30), Duration.infinity]
+  expect(timeouts.map(stallMsOfNode)).toEqual([15_000, 40_000, 60_000, 60_000])
+})
 
 const steps = probe((text) =>
   Effect.forEach(Array(text === "long" ? 1000 : 0), () => Effect.sync(() => busyFor(25)), { discard: true })

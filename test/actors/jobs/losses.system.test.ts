@@ -83,6 +83,19 @@ inCluster("a worker that stops in order frees its job at once, and that is neith
   expect([stopped.events.at(-1), yield* textsOf("ann")]).toEqual(["end a 5", ["a: done"]])
 }, { services: stoppedProgram })
 
+const lasting = probe((_, attempt) => attempt < 14 ? Effect.never : Effect.void, { timeout: Infinity })
+const lastingProgram = reporting(untaken(lasting.job))
+inCluster("attempts that have run for ten minutes do not count when they are given back", function* () {
+  yield* lasting.enqueue(["a"])
+  for (let count = 0; count < 12; count++) {
+    yield* Effect.delay(
+      (yield* startProcess("worker", lastingProgram[0])).stop,
+      count === 5 || count === 6 ? 610_000 : 500,
+    )
+  }
+  expect(yield* entries).toMatchObject([{ progress: { losses: 0 } }])
+}, { services: lastingProgram })
+
 const signal = Effect.flatMap(Process, ({ stop }) => Effect.andThen(Effect.delay(stop, 200), Effect.never))
 const signalling = probe((text) => text === "bad" ? signal : Effect.sleep("2 seconds"))
 const signallingProgram = reporting(untaken(signalling.job))

@@ -1,9 +1,11 @@
 /** How actors, types of actor, processes and partitions share the room of a job. */
 import { expect } from "@effect/vitest"
-import { Array as Arr, Effect, Result, Schema } from "effect"
+import { Array as Arr, Effect, Result, Schema, Stream } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { Actor, ReplicatedClient } from "@synod/synod"
-import { TestCluster } from "@synod/synod/testing"
+import { busyFor, TestCluster } from "@synod/synod/testing"
+import { worksOf } from "../../../src/actors/jobs/Work.ts"
+import { workApart } from "../../../src/actors/jobs/worker.ts"
 import { bucketOf } from "../../../src/model/Partition.ts"
 import { hall, inCluster, Room, run, script, textsOf } from "../fixture.ts"
 import { probe, reporting, startProcess, untaken } from "./fixture.ts"
@@ -39,6 +41,37 @@ inCluster("two processes share the jobs of two types of actor, within one concur
   yield* Effect.sleep("4 seconds")
   expect([ends(both.events), both.seen.most, [...both.seen.processes].sort()]).toEqual([24, 4, ["first", "second"]])
 }, { services: [...reporting(bothJob), desk] })
+
+const mixed = probe((text) => Effect.sleep(text.startsWith("slow") ? "12 seconds" : "100 millis"), { concurrency: 4 })
+const busyDesk = Actor.implement(Desk, { uses: [mixed.job], handlers: { Add: ({ text }) => mixed.job.enqueue(text) } })
+inCluster("an actor does not wait for another type, just because its own type has more attempts", function* () {
+  yield* Effect.andThen(mixed.enqueue(texts("slow", 3)), Effect.sleep(500))
+  yield* Effect.forEach(texts("desk", 60), (text) => Effect.flatMap(Desk.client, (at) => at().Add({ text })))
+  yield* mixed.enqueue(["quick"], {}, { ...hall, name: "attic" })
+  yield* Effect.sleep("500 millis")
+  expect(ends(mixed.events, "quick")).toBe(1)
+}, { services: [...reporting(mixed.job), busyDesk] })
+
+const costly = script((me) => Effect.map(me.state, ({ topic }) => (busyFor(100), topic)))
+const follow = (name: string) =>
+  Effect.all([
+    Stream.runDrain(Room.live({ ...hall, name }).Look(costly)),
+    Effect.forever(
+      Effect.delay(run((me) => me.update(({ topic }) => ({ topic: `${topic}.` })), { ...hall, name }), 500),
+    ),
+  ], { concurrency: 2 })
+const follower = probe(() => Effect.orDie(Effect.forEach(texts("room", 20), follow, { concurrency: 20 })), {}, "Follow")
+const empty = probe(() => Effect.void)
+const sharingProgram = reporting(untaken(follower.job), untaken(empty.job))
+inCluster("the costly live queries of a job do not delay the start of other jobs", function* () {
+  for (const work of worksOf(sharingProgram[0])) yield* Effect.forkChild(Effect.scoped(workApart(work)))
+  yield* Effect.andThen(follower.enqueue(["all"]), Effect.sleep("5 seconds"))
+  for (const text of texts("empty", 8)) {
+    yield* Effect.andThen(empty.enqueue([text]), Effect.sleep(400))
+    expect(ends(empty.events, text)).toBe(1)
+  }
+  expect(follower.events).toEqual(["begin all 1"])
+}, { services: sharingProgram, timeLimits: true })
 
 const moving = { ...hall, team: texts("team", 20).find((team) => bucketOf(JSON.stringify(team)) >= 128)! }
 
