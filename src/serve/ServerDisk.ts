@@ -17,7 +17,7 @@ import {
 import { dirname, join, resolve } from "node:path"
 import { crc32 } from "node:zlib"
 import * as NodeFileSystem from "@effect/platform-node-shared/NodeFileSystem"
-import { Context, Effect, FileSystem, Layer, Option, Schema, type Scope } from "effect"
+import { Context, Effect, FileSystem, Layer, Option, Result, Schema, type Scope } from "effect"
 import { fileMode } from "../internal/files.ts"
 import { lazy } from "../internal/lazy.ts"
 import { messageOf } from "../internal/messageOf.ts"
@@ -204,30 +204,35 @@ const Tracing = lazy<typeof import("./observability/tracing.ts")>(() =>
   import("./observability/tracing.ts" satisfies string)
 )
 
-const tracingOf = (settings: Settings) =>
+const tracingOf = (settings: Settings, base: string) =>
   Option.match(settings.traceDirectory, {
     onNone: () => Layer.empty,
-    onSome: (directory) => Layer.unwrap(Effect.map(Tracing, ({ layer }) => layer(settings, directory))),
+    onSome: (directory) => Layer.unwrap(Effect.map(Tracing, ({ layer }) => layer(settings, resolve(base, directory)))),
   })
 
 /** Keeps disks, and the traces that the settings ask for, in directories. */
 const makeSqlite: Effect.Effect<ServerDiskService, never, FileSystem.FileSystem> = Effect.map(
   FileSystem.FileSystem,
-  (files) => ({
-    format: Format.latest,
-    exists: ({ directory }) => Effect.orElseSucceed(files.exists(filesOf(directory).database), () => false),
-    freeBytes: ({ directory }) => Effect.orElseSucceed(freeBytesIn(directory), () => Infinity),
-    newId: Effect.sync(() => crypto.randomUUID()),
-    results: ({ directory }) => openResults(directory),
-    crashNotes: ({ directory }) => openCrashNotes(directory),
-    open: (settings) =>
-      sqliteLayer(settings).pipe(
-        Layer.tap(() => warnIfSpaceIsUnknown(settings)),
-        Layer.provideMerge(tracingOf(settings)),
-        Layer.provide(Layer.effectDiscard(checkLocal(settings))),
-        Layer.provide(Layer.succeed(FileSystem.FileSystem, files)),
-      ),
-  }),
+  (files) => {
+    // A job may change the working directory. If that was deleted, only absolute paths work, and they need none.
+    const base = Result.getOrElse(Result.try(() => resolve()), () => ".")
+    const pathOf = ({ directory }: Pick<Settings, "directory">) => resolve(base, directory)
+    return {
+      format: Format.latest,
+      exists: (settings) => Effect.orElseSucceed(files.exists(filesOf(pathOf(settings)).database), () => false),
+      freeBytes: (settings) => Effect.orElseSucceed(freeBytesIn(pathOf(settings)), () => Infinity),
+      newId: Effect.sync(() => crypto.randomUUID()),
+      results: (settings) => openResults(pathOf(settings)),
+      crashNotes: (settings) => openCrashNotes(pathOf(settings)),
+      open: (settings) =>
+        sqliteLayer({ ...settings, directory: pathOf(settings) }).pipe(
+          Layer.tap(() => warnIfSpaceIsUnknown(settings)),
+          Layer.provideMerge(tracingOf(settings, base)),
+          Layer.provide(Layer.effectDiscard(checkLocal(settings))),
+          Layer.provide(Layer.succeed(FileSystem.FileSystem, files)),
+        ),
+    }
+  },
 )
 
 /** Where a server keeps its data. Only Synod's own layers implement it. */

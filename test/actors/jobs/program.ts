@@ -67,6 +67,7 @@ const Task = Job.make("Task", {
     if (text === "exits with 0") return exit(0)
     if (text === "exits by process") return process.exit(1)
     if (text === "exits by Deno") return yield* Effect.tryPromise(() => Promise.resolve(3).then(Deno.exit))
+    if (text === "moves") return process.chdir("test/actors/jobs")
     if (text === "queues") return void queued.push(() => void Promise.resolve(text).then(fail))
     if (text === "innocent") return yield* Effect.andThen(Effect.sync(() => queued.pop()?.()), Effect.sleep(100))
     if (text === "exits in a timer") return yield* Effect.callback(() => void setTimeout(() => process.exit(1), 1))

@@ -1,5 +1,5 @@
 /** Workers in real processes: a node's own, and those of `synod work`. */
-import { join } from "node:path"
+import { join, relative } from "node:path"
 import { expect, it } from "vitest"
 import { boot, freePorts, output, run, temporaryDirectory } from "../../cli/program.ts"
 
@@ -10,11 +10,11 @@ const giveAt = async (address: string, text: string) => {
   while (!(await fetch(`http://${address}/v1/actors/Boss/Give`, init).catch(() => undefined))?.ok);
 }
 
-const startNode = async (env: Record<string, string> = {}) => {
+const startNode = async (env: Record<string, string> = {}, directory = join(temporaryDirectory(), "a")) => {
   const port = freePorts()
   const flags = ["--node", "a", "--members", `a=127.0.0.1:${port}:${port + 1}`, "--disk", "new"]
   const secret = { SYNOD_SECRET: "a secret that is long enough" }
-  const node = run(["serve", ...flags, "--directory", join(temporaryDirectory(), "a")], { ...secret, ...env }, program)
+  const node = run(["serve", ...flags, "--directory", directory], { ...secret, ...env }, program)
   await node.printed(/leads/)
   const address = `127.0.0.1:${port + 1}`
   return { node, address, give: (text: string) => giveAt(address, text) }
@@ -34,6 +34,16 @@ it("an error that escapes from an attempt is logged, and one from Synod's own co
   expect(node.lines.filter((line) => line.includes("nobody awaits or catches"))).toHaveLength(2)
   expect(await node.stop("SIGWINCH")).toBe(1)
   expect(node.lines.join("\n")).toMatch(/Uncaught TypeError/)
+})
+
+it("a node keeps its disk when a job changes the working directory", async () => {
+  const { address, give, node } = await startNode({}, relative(".", join(temporaryDirectory(), "a")))
+  await give("moves")
+  await node.printed(/moves: done/)
+  // That measures the directory.
+  expect(await output(program, ["status", "--nodes", address])).toMatchObject({ code: 0 })
+  await give("quick")
+  await node.printed(/quick: done/)
 })
 
 it("a job succeeds although a shared queue has run the bug of another in its context", async () => {
