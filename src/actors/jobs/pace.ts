@@ -30,7 +30,9 @@ class Pace {
   private pausesUntilMs = -Infinity
   /** From when the timer counts as late; `undefined` if none is set. */
   private lateFromMs: number | undefined
-  /** The fibers that have used up a slice. The first one has a timer, or is running. */
+  /** The attempt that has run last, until the event loop has come to its timers. */
+  private current: object | undefined
+  /** The attempts that have used up a slice. The first one has a timer, or is running. */
   private readonly resting: Array<() => void> = []
   private readonly clock: Clock.Clock
 
@@ -51,7 +53,15 @@ class Pace {
     return 0
   }
 
-  /** Queues a fiber that has used up its slice. They go on one at a time, so others wait for one step, and not for one of each. */
+  /** Notes that an attempt runs. Returns whether it merely goes on, with neither timers nor another attempt in between. */
+  enter(attempt: object, after: After): boolean {
+    const { current } = this
+    if (current === undefined) after(restMs, () => this.current = undefined)
+    this.current = attempt
+    return current === attempt
+  }
+
+  /** Queues an attempt that has used up its slice. They go on one at a time, so others wait for one step, and not for one of each. */
   rest(resume: () => void, after: After): void {
     if (this.resting.push(resume) === 1) this.resumeNext(restMs, after)
   }
@@ -60,7 +70,7 @@ class Pace {
     after(delayMs, () => {
       const ms = this.waitMs(after)
       if (ms > 0) return this.resumeNext(ms, after)
-      const resume = this.resting[0] ?? violated("a timer is set, but no fiber rests")
+      const resume = this.resting[0] ?? violated("a timer is set, but no attempt rests")
       resume()
       this.resting.shift()
       if (this.resting.length > 0) this.resumeNext(restMs, after)
@@ -85,35 +95,76 @@ class Pace {
 /** A simulated process has a clock of its own. */
 const paceOf = memoize((clock: Clock.Clock) => new Pace(clock))
 
-const schedulerIn = (context: Context.Context<never>): Scheduler.Scheduler => {
-  const own = Context.get(context, Scheduler.Scheduler)
-  const clock = Context.get(context, Clock.Clock)
-  const pace = paceOf(clock)
-  const after: After = (ms, task) => void Effect.runForkWith(context)(Effect.sleep(Math.ceil(ms))).addObserver(task)
-  let resumedMs = monotonicMs(clock)
-  let needsRest = false
-  const waitMs = (): number => {
-    resumedMs = monotonicMs(clock)
-    return pace.waitMs(after)
+/** The slices of one attempt. All its fibers share them, so forking a fiber for each step gains no time. */
+class Slices {
+  private beganMs: number
+  private needsRest = false
+  /** The tasks that wait for the next slice. */
+  private readonly resting = new Set<() => void>()
+  private readonly clock: Clock.Clock
+  private readonly pace: Pace
+  private readonly after: After
+
+  constructor(clock: Clock.Clock, after: After) {
+    this.clock = clock
+    this.beganMs = monotonicMs(clock)
+    this.pace = paceOf(clock)
+    this.after = after
   }
-  const isSliceOver = (): boolean => needsRest ||= monotonicMs(clock) - resumedMs >= sliceMs
-  const whenFree = (task: () => void) => (): void => {
-    if (needsRest) {
-      needsRest = false
-      return pace.rest(whenFree(task), after)
+
+  /** Whether a fiber that begins or resumes must wait. */
+  holdsBack(): boolean {
+    if (!this.pace.enter(this, this.after)) this.beganMs = monotonicMs(this.clock)
+    return this.pace.waitMs(this.after) > 0 || this.isOver()
+  }
+
+  isOver(): boolean {
+    const isOver = monotonicMs(this.clock) - this.beganMs >= sliceMs
+    this.needsRest ||= isOver
+    return isOver
+  }
+
+  runWhenFree(task: () => void): void {
+    if (this.needsRest) {
+      if (this.resting.add(task).size === 1) this.rest()
+      return
     }
-    const ms = waitMs()
-    if (ms > 0) after(ms, whenFree(task))
+    const ms = this.pace.waitMs(this.after)
+    if (ms > 0) this.after(ms, () => this.runWhenFree(task))
     else task()
   }
+
+  private rest(): void {
+    this.pace.rest(() => this.resume(), this.after)
+  }
+
+  private resume(): void {
+    this.needsRest = false
+    this.pace.enter(this, this.after)
+    this.beganMs = monotonicMs(this.clock)
+    for (const task of this.resting) {
+      task()
+      this.resting.delete(task)
+      if (this.isOver()) break
+    }
+    if (this.resting.size > 0) this.rest()
+  }
+}
+
+const schedulerIn = (context: Context.Context<never>): Scheduler.Scheduler => {
+  const own = Context.get(context, Scheduler.Scheduler)
+  const after: After = (ms, task) => void Effect.runForkWith(context)(Effect.sleep(Math.ceil(ms))).addObserver(task)
+  const slices = new Slices(Context.get(context, Clock.Clock), after)
   return {
     executionMode: own.executionMode,
     // The first operation is the one with which a fiber begins or resumes.
-    shouldYield: (fiber) => (fiber.currentOpCount === 1 ? waitMs() > 0 : isSliceOver()) || own.shouldYield(fiber),
+    shouldYield: (fiber) =>
+      (fiber.currentOpCount === 1 ? slices.holdsBack() : slices.isOver()) || own.shouldYield(fiber),
     makeDispatcher: () => {
       const dispatcher = own.makeDispatcher()
       return {
-        scheduleTask: (task, priority) => dispatcher.scheduleTask(whenFree(task), priority),
+        // A task may be scheduled twice, so each gets a function of its own.
+        scheduleTask: (task, priority) => dispatcher.scheduleTask(() => slices.runWhenFree(() => task()), priority),
         flush: () => dispatcher.flush(),
       }
     },

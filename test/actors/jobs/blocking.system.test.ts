@@ -33,6 +33,24 @@ inCluster("an attempt of many short steps keeps its lease, and lets other jobs p
   expect([(yield* textsOf("ann")).length, steps.events.filter((event) => !event.endsWith(" 1"))]).toEqual([2, []])
 }, { services: reporting(steps.job) })
 
+const step = Effect.sync(() => busyFor(10))
+const forkings = {
+  "four at a time": Effect.replicateEffect(step, 1000, { concurrency: 4 }),
+  "all at once": Effect.replicateEffect(step, 1000, { concurrency: "unbounded" }),
+  "each with a timeout": Effect.replicateEffect(Effect.ignore(Effect.timeout(step, "1 minute")), 1000),
+}
+for (const [how, long] of Object.entries(forkings)) {
+  const forking = probe((text) => text === "long" ? Effect.asVoid(long) : Effect.replicateEffect(Effect.sleep(5), 10))
+  inCluster(`an attempt that runs short steps ${how} lets other jobs pass`, function* () {
+    yield* forking.enqueue(["long"])
+    yield* Effect.delay(forking.enqueue(["waits"]), "1 second")
+    yield* Effect.sleep("1500 millis")
+    expect(yield* textsOf("ann")).toEqual([expect.stringContaining("waits")])
+    yield* Effect.sleep("30 seconds")
+    expect([(yield* textsOf("ann")).length, forking.events.filter((event) => !event.endsWith(" 1"))]).toEqual([2, []])
+  }, { services: reporting(forking.job) })
+}
+
 const coarse = probe(
   (text) =>
     Effect.forEach(
