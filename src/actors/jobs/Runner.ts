@@ -17,11 +17,13 @@ import {
   Option,
   Result,
   Schedule,
+  Schema,
   Scope,
 } from "effect"
 import { logSafely } from "../../internal/logging.ts"
 import { messageOf, unprintable } from "../../internal/messageOf.ts"
 import { limitStalls } from "../../internal/time/stalls.ts"
+import { Timers } from "../../internal/time/Timers.ts"
 import { isHuge, trimmed } from "../../internal/trimmed.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import { withOwnLiveQueries } from "../../replicated/client/siblings.ts"
@@ -31,7 +33,7 @@ import { HostCommand } from "../../services/workers.ts"
 import { keptError } from "../keptError.ts"
 import { problemOfNesting } from "../nesting.ts"
 import { faultIn } from "../unreadable.ts"
-import { asText, failure, failureOfSize } from "./failures.ts"
+import { asText, failure, failureOfHuge, failureOfSize } from "./failures.ts"
 import { Intake } from "./Intake.ts"
 import type { Lease } from "./Lease.ts"
 import { envelopeBytes, leaseMs, maxReportBytes, maxWorkerStallMs } from "./limits.ts"
@@ -121,6 +123,11 @@ type Conclusion =
   | Extract<Verdict, { readonly _tag: "Retry" }> & { readonly error: string }
 
 const ended = (ending: Ending): Extract<Outcome, { readonly _tag: "Ended" }> => ({ _tag: "Ended", ending })
+
+const partOf = (result: Result.Result<unknown, unknown>): string => Result.isSuccess(result) ? "result" : "error"
+
+/** The time for encoding a huge result. One that fits its limit needs far less. */
+const maxEncodingMs = 500
 
 const notBegun: Conclusion = { _tag: "Declined", fault: null }
 
@@ -262,13 +269,13 @@ export class Runner {
     exit: Exit.Exit<unknown, unknown>,
     beganMs: number,
   ): Effect.Effect<Conclusion> {
-    if (Exit.isSuccess(exit)) return Effect.succeed(this.answer(job, Result.succeed(exit.value), null))
+    if (Exit.isSuccess(exit)) return this.answerInTime(job, Result.succeed(exit.value), null)
     // It has a loss, as if its process had ended.
     if (hasCalledExit(exit.cause)) return Effect.as(logDefect(exit.cause), { _tag: "Exited" })
     const error = reasonOf(exit.cause)
     const failed = Cause.findErrorOption(exit.cause)
     if (Option.isSome(failed) && this.work.isAnswer(failed.value)) {
-      return Effect.succeed(this.answer(job, Result.fail(failed.value), error))
+      return this.answerInTime(job, Result.fail(failed.value), error)
     }
     // As with `Effect.retry`, only errors are retried, and no defects.
     if (Option.isNone(failed) || Cause.hasDies(exit.cause)) {
@@ -286,16 +293,35 @@ export class Runner {
     })
   }
 
+  /** Only its encoding shows whether a huge result fits, since its Schema may drop parts. But that must not block the worker. */
+  private answerInTime(
+    job: Claimed,
+    result: Result.Result<unknown, unknown>,
+    error: string | null,
+  ): Effect.Effect<Conclusion> {
+    const answer = () => this.answer(job, result, error)
+    if (!isHuge(Result.merge(result), maxReportBytes)) return Effect.sync(answer)
+    return Timers.useSync(({ within }) => {
+      const tooLarge = () => ended(failureOfHuge(partOf(result), maxReportBytes))
+      return within === undefined ? answer() : Option.getOrElse(within(maxEncodingMs, answer), tooLarge)
+    })
+  }
+
   /** A result that its Schema refuses is still no failure. As text, it stays in the outbox until an operator has seen it. */
   private answer({ held }: Claimed, result: Result.Result<unknown, unknown>, error: string | null): Conclusion {
+    const [encoded, part] = [Result.try(() => this.work.results().encode(result)), partOf(result)]
+    // A string can be only so long.
+    const hasFailedOtherwise = Result.isFailure(encoded) && !Schema.isSchemaError(encoded.failure)
+    if (hasFailedOtherwise && isHuge(Result.merge(result), maxReportBytes)) {
+      return ended(failureOfHuge(part, maxReportBytes))
+    }
     const json = Result.getOrElse(
-      Result.try(() => this.work.results().encode(result)),
+      encoded,
       (error) =>
         `the job's result does not match its Schema: ${keptError(messageOf(error))}; it was ${
           textOfResult(Result.merge(result))
         }`,
     )
-    const part = Result.isSuccess(result) ? "result" : "error"
     const tooDeep = problemOfNesting(`its ${part}`, json)
     if (tooDeep !== undefined) return ended(failure(tooDeep, "TooLarge"))
     const ending = { result: JSON.stringify(json), error }

@@ -18,6 +18,13 @@ export const failure = (error: string, reason?: JobFailed["reason"]): Ending => 
   return { result: JSON.stringify(codec().encode(Result.fail(failed))), error: failed.message }
 }
 
+const tooLarge = (problem: string): Ending =>
+  failure(`${problem}; store it elsewhere, and pass a reference`, "TooLarge")
+
+/** Ends a job whose part is too large even to be encoded. */
+export const failureOfHuge = (part: string, limit: number): Ending =>
+  tooLarge(`its ${part} is too large to encode, and the limit is ${limit / 2 ** 20} MiB`)
+
 /** Ends a job whose part takes too many bytes in a request or an answer; `undefined` if this value fits. */
 export const failureOfSize = (part: string, value: unknown, limit: number, besides = 0): Ending | undefined => {
   const text = JSON.stringify(value)
@@ -26,7 +33,7 @@ export const failureOfSize = (part: string, value: unknown, limit: number, besid
   const bytes = new TextEncoder().encode(text).length + besides
   if (bytes <= limit) return undefined
   const problem = `its ${part} takes ${bytes} bytes to send, above the limit of ${limit / 2 ** 20} MiB (${limit} bytes)`
-  return failure(`${problem}; store it elsewhere, and pass a reference`, "TooLarge")
+  return tooLarge(problem)
 }
 
 /** An ending that the nodes could not check. They set a text aside unread, so an operator still gets the result. */
