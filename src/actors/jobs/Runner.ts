@@ -129,6 +129,9 @@ const partOf = (result: Result.Result<unknown, unknown>): string => Result.isSuc
 /** The time for encoding a huge result. One that fits its limit needs far less. */
 const maxEncodingMs = 500
 
+/** Counting a result's values takes time too, and a job without `success` may return a whole connection. */
+const maxUntimedValues = 5000
+
 const notBegun: Conclusion = { _tag: "Declined", fault: null }
 
 /** The place of an attempt among the workers. */
@@ -235,7 +238,8 @@ export class Runner {
       if (Exit.isFailure(payload)) return this.decline(json)
       return Effect.flatMap(this.attempt(job, lease, payload.value), (exit) => this.judge(job, lease, exit, beganMs))
     })
-    const guarded = Effect.scoped(Effect.andThen(limitBlocking(this.work), containing(decided)))
+    const contained = Effect.provideService(containing(decided), ReplicatedClient, this.client)
+    const guarded = Effect.scoped(Effect.andThen(limitBlocking(this.work), contained))
     return Effect.catchCause(guarded, (cause) => Effect.succeed(ended(failure(reasonOf(cause)))))
   }
 
@@ -255,7 +259,6 @@ export class Runner {
       return Effect.isEffect(running) ? running : Effect.die(new Error(noEffect))
     }).pipe(
       Effect.scoped,
-      Effect.provideService(ReplicatedClient, this.client),
       abandonedAfter(Duration.max(timeout, minStopTime), lease),
       Effect.timeoutOrElse({ duration: timeout, orElse: () => Effect.fail(new Cause.TimeoutError(tooLong())) }),
       Effect.provideService(Schedule.CurrentMetadata, this.retries.metadataOf(id, history)),
@@ -300,11 +303,12 @@ export class Runner {
     error: string | null,
   ): Effect.Effect<Conclusion> {
     const answer = () => this.answer(job, result, error)
-    if (!isHuge(Result.merge(result), maxReportBytes)) return Effect.sync(answer)
-    return Timers.useSync(({ within }) => {
-      const tooLarge = () => ended(failureOfHuge(partOf(result), maxReportBytes))
-      return within === undefined ? answer() : Option.getOrElse(within(maxEncodingMs, answer), tooLarge)
-    })
+    if (!isHuge(Result.merge(result), maxUntimedValues)) return Effect.sync(answer)
+    const afterStop = () =>
+      isHuge(Result.merge(result), maxReportBytes) ? ended(failureOfHuge(partOf(result), maxReportBytes)) : answer()
+    return Timers.useSync(({ within }) =>
+      within === undefined ? answer() : Option.getOrElse(within(maxEncodingMs, answer), afterStop)
+    )
   }
 
   /** A result that its Schema refuses is still no failure. As text, it stays in the outbox until an operator has seen it. */
