@@ -4,6 +4,7 @@
  * @module
  */
 import { Clock, Context, Effect, Layer, Random, References, Schedule, Scheduler, type Scope } from "effect"
+import { WebCrypto } from "effect/crypto/WebCrypto"
 import { type Forms, problemWithOptions } from "../../internal/options.ts"
 import { Entropy } from "../../model/Entropy.ts"
 import { NodeId } from "../../model/NodeId.ts"
@@ -414,7 +415,10 @@ const make = Effect.fnUntraced(function* (given: TestClusterOptions) {
   }
   const world = startFreeRun(seed ?? 1)
   const cluster = yield* Effect.provideContext(all, world)
-  return Context.merge(cluster, Context.pick(Clock.Clock, Scheduler.Scheduler, Random.Random, Entropy)(world))
+  return Context.merge(
+    cluster,
+    Context.pick(Clock.Clock, Scheduler.Scheduler, Random.Random, Entropy, WebCrypto)(world),
+  )
 })
 
 /** Three nodes in this process, or four if their protocol is Byzantine. */

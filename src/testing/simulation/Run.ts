@@ -6,6 +6,7 @@
  */
 import { setImmediate } from "node:timers"
 import { Cause, Clock, Context, Duration, Effect, Exit, Fiber, Option, Scheduler, type Scope } from "effect"
+import { WebCrypto } from "effect/crypto/WebCrypto"
 import type { TestClock } from "effect/testing"
 import { builtin } from "../../internal/builtin.ts"
 import { once } from "../../internal/memoize.ts"
@@ -207,6 +208,24 @@ const withControls = (clock: Clock.Clock, live: Clock.Clock, driver: Driver): Cl
     ),
 })
 
+type Platform = typeof WebCrypto.Service
+
+/** Stops time during a digest. Effect derives the id of each workflow from one, and a busy machine is slow to deliver it. */
+const withTimelessDigest = (real: Platform, driver: Driver): Platform => {
+  const digest = (...given: Parameters<Platform["subtle"]["digest"]>) =>
+    real.subtle.digest(...given).finally(driver.hold())
+  return overriding(real, { subtle: overriding(real.subtle, { digest }) })
+}
+
+/** The methods of a platform's object work only on that very object. */
+const overriding = <A extends object>(real: A, parts: Partial<A>): A =>
+  new Proxy(real, {
+    get: (_, key) => {
+      const part: unknown = Reflect.get(parts, key) ?? Reflect.get(real, key)
+      return typeof part === "function" ? part.bind(real) : part
+    },
+  })
+
 /** Starts a world, and returns its services. It rests when nothing in it is ready or scheduled. */
 export const startFreeRun = (seed: number | string): Context.Context<never> => {
   const world = new World({ seed: String(seed), record: false, preemptEvery: 8 })
@@ -239,6 +258,7 @@ export const startFreeRun = (seed: number | string): Context.Context<never> => {
     }),
     Context.add(Timers, { after }),
     Context.add(Clock.Clock, withControls(clock, Context.get(Context.empty(), Clock.Clock), driver)),
+    Context.add(WebCrypto, withTimelessDigest(WebCrypto.defaultValue(), driver)),
     Context.omit(Recorder, Events),
   )
 }

@@ -4,6 +4,8 @@ import { Clock, Deferred, Effect, Layer, Option, Random, Result, Schema } from "
 import { HttpRouter, HttpServerResponse } from "effect/http"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { TestClock } from "effect/testing"
+import { WebCrypto } from "effect/crypto/WebCrypto"
+import { Workflow } from "effect/workflow"
 import { KeyValue, ReplicatedClient, ReplicatedService } from "@synod/synod"
 import { type LogProtocol, Pbft, Raft } from "@synod/synod/protocols"
 import { Simulation, TestCluster, type TestClusterOptions } from "@synod/synod/testing"
@@ -105,6 +107,13 @@ layer(TestCluster.layer())("the clock of a shared cluster", (it) => {
       const turns = Effect.replicateEffect(turn, 5)
       expect(yield* msOf(TestClock.withLive(turns))).toBe(0)
       expect(yield* msOf(turns)).toBeGreaterThan(0)
+    }))
+
+  it.effect("stands still while the id of a workflow is derived, and the rest of Web Crypto works", () =>
+    Effect.gen(function* () {
+      const Sample = Workflow.make("Sample", { payload: {}, idempotencyKey: () => "key" })
+      expect(yield* msOf(Effect.replicateEffect(Sample.executionId({}), 5))).toBe(0)
+      expect((yield* WebCrypto).randomUUID()).toHaveLength(36)
     }))
 })
 
