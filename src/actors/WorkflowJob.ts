@@ -8,11 +8,11 @@ import type { Workflow } from "effect/workflow"
 import { Starter } from "../effect/workflow/Starter.ts"
 import * as WorkflowEngine from "../effect/workflow/WorkflowEngine.ts"
 import * as Job from "./Job.ts"
-import { Waiting } from "./jobs/Waiting.ts"
+import { waiters, Waiting } from "./jobs/Waiting.ts"
 
 /**
  * A job that starts a workflow, and waits for its result. Some process must run the workflow's Layer. Up to 256 are under way
- * at once, apart from those that are suspended. Cancelling the job ends only the wait.
+ * at once, apart from those that are suspended. Cancelling the job interrupts the workflow.
  */
 export const make = <
   const Name extends string,
@@ -21,8 +21,14 @@ export const make = <
   Error extends Schema.Codec<unknown, unknown>,
 >(
   workflow: Workflow.Workflow<Name, Payload, Success, Error>,
-): Job.Job<Name, Payload["Type"], Success["Type"], Error["Type"]> =>
-  Job.make<Name, Payload["Type"], unknown, Success["Type"], Error["Type"]>(workflow._tag, {
+): Job.Job<Name, Payload["Type"], Success["Type"], Error["Type"]> => {
+  const attempt = (payload: Payload["Type"], { begin, hasWaited, isCancelled }: Waiting) =>
+    Effect.flatMap(workflow.executionId(payload), (id) => isCancelled ? workflow.interrupt(id) : Effect.void).pipe(
+      Effect.andThen(workflow.execute(payload)),
+      Effect.provideService(Starter, { isStarted: hasWaited || isCancelled, onSuspended: begin }),
+      Effect.provide(WorkflowEngine.layer()),
+    )
+  const job = Job.make<Name, Payload["Type"], unknown, Success["Type"], Error["Type"]>(workflow._tag, {
     payload: workflow.payloadSchema,
     success: workflow.successSchema,
     error: workflow.errorSchema,
@@ -30,11 +36,8 @@ export const make = <
     // A workflow retries by itself, and keeps its result.
     retry: Schedule.recurs(0),
     concurrency: 256,
-    run: (payload) =>
-      Waiting.use(({ begin, hasWaited }) =>
-        workflow.execute(payload).pipe(
-          Effect.provideService(Starter, { isStarted: hasWaited, onSuspended: begin }),
-          Effect.provide(WorkflowEngine.layer()),
-        )
-      ),
+    run: (payload) => Waiting.use((waiting) => attempt(payload, waiting)),
   })
+  waiters.add(job.worker.offer)
+  return job
+}

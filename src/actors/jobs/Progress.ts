@@ -75,6 +75,8 @@ export const Progress = Schema.Struct({
   interruptions: Schema.optionalKey(Schema.Natural),
   /** Present once an attempt has given up its place. See `Waiting.ts`. */
   hasWaited: Schema.optionalKey(Schema.Literal(true)),
+  /** Present if it was cancelled, but an attempt has yet to stop its work elsewhere. It is how the job then ends. */
+  cancellation: Schema.optionalKey(Ending),
   /** Present from a loss until an attempt has finished. */
   isLost: Schema.optionalKey(Schema.Literal(true)),
   /** Only a suspect has it: for how long its next attempt must have a process to itself. See `Trials.ts`. */

@@ -204,6 +204,7 @@ export class Runner {
     const report = Effect.suspend(() => this.report(job, lease, conclusion))
     const waiting: Waiting = {
       hasWaited: job.hasWaited === true,
+      isCancelled: job.cancellation !== undefined,
       begin: Effect.sync(() => {
         conclusion = { _tag: "Waits", pauseMs: 0 }
         onWaiting()
@@ -280,6 +281,7 @@ export class Runner {
     if (Option.isSome(failed) && this.work.isAnswer(failed.value)) {
       return this.answerInTime(job, Result.fail(failed.value), error)
     }
+    if (job.cancellation !== undefined) return Effect.succeed(ended(job.cancellation))
     // As with `Effect.retry`, only errors are retried, and no defects.
     if (Option.isNone(failed) || Cause.hasDies(exit.cause)) {
       return Effect.as(logDefect(exit.cause), ended(failure(error)))

@@ -1,21 +1,27 @@
 /**
  * Lets an attempt say that it only waits for work that goes on elsewhere. It keeps its place until another job needs that. Then
- * its job pauses, and a later attempt looks again.
+ * its job pauses, and a later attempt looks again. If such a job is cancelled, a later attempt stops that work.
  *
  * @module
  */
 import { Context, Effect } from "effect"
+import type { Offer } from "./Work.ts"
 
 export interface Waiting {
   /** Whether an earlier attempt has waited. Then the work must not be started again. */
   readonly hasWaited: boolean
+  /** Whether this attempt must stop the work. Unless the work still has a result, the job then ends as cancelled. */
+  readonly isCancelled: boolean
   /** From now on, this attempt only waits. */
   readonly begin: Effect.Effect<void>
 }
 
 export const Waiting: Context.Reference<Waiting> = Context.Reference<Waiting>("@synod/synod/actors/jobs/Waiting", {
-  defaultValue: () => ({ hasWaited: false, begin: Effect.void }),
+  defaultValue: () => ({ hasWaited: false, isCancelled: false, begin: Effect.void }),
 })
+
+/** The `offer`s of the jobs whose work goes on elsewhere. */
+export const waiters: WeakSet<Offer> = new WeakSet()
 
 const maxPauseMs = 300_000
 

@@ -62,7 +62,7 @@ const roomFor = (outbox: Outbox, { concurrency, count, ended = [], job, node }: 
 }
 
 function* beginAttempt(outbox: Outbox, job: Lifecycle.Begun, { node, wants }: Claim, call: Call) {
-  const { id, payload, progress: { aloneMs, attempts, history = null, renewals } } = job
+  const { id, payload, progress: { aloneMs, attempts, cancellation, history = null, renewals } } = job
   const ticket = yield* freshId
   const extension = Lifecycle.extensionFor(job, call.longestRunMs)
   const lease = {
@@ -80,6 +80,7 @@ function* beginAttempt(outbox: Outbox, job: Lifecycle.Begun, { node, wants }: Cl
     held,
     attempt: attempts + 1,
     ...job.progress.hasWaited && { hasWaited: true },
+    ...cancellation && { cancellation },
     payload: payload.length > maxInlineLength ? payload.length : payload,
     history,
     hasNext: Outbox.hasNext(Table.unlocked(outbox), job),

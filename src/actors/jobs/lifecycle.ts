@@ -24,6 +24,7 @@ import { failure, failureOfSize } from "./failures.ts"
 import * as limits from "./limits.ts"
 import type { Outcome } from "./procedures.ts"
 import { ageAbove, type Ending, type Lease, leaseOf, type Progress, type Stage } from "./Progress.ts"
+import { waiters } from "./Waiting.ts"
 import { works } from "./Work.ts"
 
 type Outbox = Outbox.Outbox
@@ -119,7 +120,7 @@ export function* advance(type: Type, outbox: Outbox, job: Begun, partition: numb
       if (stage.lease.partition !== partition) {
         return Table.set(outbox, leased(job, within(stage.lease, partition), now))
       }
-      if (stage._tag === "Stopping") return yield* end(type, outbox, job, stage.ending, now)
+      if (stage._tag === "Stopping") return yield* stopped(type, outbox, job, stage.ending, now)
       return yield* lose(type, outbox, job, stage.lease, now)
     case "Failed":
       return violated("a job has failed, and is still in its lane")
@@ -207,7 +208,7 @@ function interrupted(type: Type, outbox: Outbox, job: Begun, now: Now): Program<
 /** Takes the outcome of the attempt that holds the lease. */
 export function* settle(type: Type, outbox: Outbox, job: Begun, outcome: Outcome, now: Now): Program<Outbox> {
   const { aloneMs: _aloneMs, interruptions: _interruptions, isLost: _isLost, ...cleared } = job.progress
-  if (cleared.stage._tag === "Stopping") return yield* end(type, outbox, job, cleared.stage.ending, now)
+  if (cleared.stage._tag === "Stopping") return yield* stopped(type, outbox, job, cleared.stage.ending, now)
   switch (outcome._tag) {
     case "Ended":
       return yield* end(type, outbox, job, outcome.ending, now)
@@ -279,7 +280,7 @@ const resultOf = (
   ...origin !== undefined && { origin },
 })
 
-/** The job that tells its worker to stop, and then ends like this; `undefined` if no attempt is under way. */
+/** The job in the stage "Stopping", with this ending; `undefined` if no attempt is under way. */
 const stopping = (entry: Outbox.Entry, ending: Ending | null): Begun | undefined => {
   const lease = leaseOf(entry.progress)
   return lease && isBegun(entry) ? changed(readable(entry), { stage: { _tag: "Stopping", lease, ending } }) : undefined
@@ -290,6 +291,26 @@ export function* stop(type: Type, outbox: Outbox, job: Job, ending: Ending, now:
   if (job.progress?.stage._tag === "Stopping") return outbox
   const held = stopping(job, ending)
   return held === undefined ? yield* end(type, outbox, job, ending, now) : Table.set(outbox, held)
+}
+
+/** Goes on with a job whose attempt was told to stop, and has. */
+function stopped(type: Type, outbox: Outbox, job: Begun, ending: Ending | null, now: Now): Program<Outbox> {
+  const needsAttempt = ending !== null && job.progress.cancellation !== undefined
+  return needsAttempt ? makeReady(type, outbox, job, now) : end(type, outbox, job, ending, now)
+}
+
+const mayWorkElsewhere = ({ jobs }: Type, { procedure, progress }: Begun): boolean => {
+  const worker = jobs.get(procedure)
+  return progress.attempts > 0 && worker !== undefined && waiters.has(worker.offer)
+}
+
+/** Stops a job. If it may have started work elsewhere, it first gets an attempt that stops that work. */
+export function* cancel(type: Type, outbox: Outbox, job: Job, ending: Ending, now: Now): Program<Outbox> {
+  if (!isBegun(job) || !mayWorkElsewhere(type, job)) return yield* stop(type, outbox, job, ending, now)
+  if (job.progress.cancellation !== undefined || job.progress.stage._tag === "Stopping") return outbox
+  const marked = changed(job, { cancellation: ending })
+  const held = stopping(marked, ending)
+  return held === undefined ? yield* makeReady(type, outbox, marked, now) : Table.set(outbox, held)
 }
 
 /** Removes any entry without a trace. A job goes once its attempt has stopped. */
@@ -317,7 +338,7 @@ export function* cancelNamed(type: Type, before: Outbox, name: Name, now: Now): 
   for (const key of Array.from(named(before, name), Outbox.keyOf)) {
     // The end of the one before it may have changed it.
     const entry = Option.getOrThrow(Table.get(outbox, key))
-    if (Outbox.isJob(entry)) outbox = yield* stop(type, outbox, entry, ending, now)
+    if (Outbox.isJob(entry)) outbox = yield* cancel(type, outbox, entry, ending, now)
   }
   return outbox
 }

@@ -79,6 +79,7 @@ export const Claimed = Schema.Struct({
   hasNext: Schema.Boolean,
   /** See `Waiting.ts`. */
   hasWaited: Schema.optionalKey(Schema.Literal(true)),
+  cancellation: Schema.optionalKey(Ending),
   /** How much longer than usual its lease lasts. */
   extensionMs: Schema.optionalKey(Schema.Natural),
   /** Only a suspect has it: how long it needs its process to itself, and an age above that of its last loss. */

@@ -23,7 +23,7 @@ import { type Now, nowOf } from "../Now.ts"
 import * as Outbox from "../Outbox.ts"
 import { type State, type Type, withSystem } from "../Type.ts"
 import { failure } from "./failures.ts"
-import { discard, isDiscarded, stop } from "./lifecycle.ts"
+import { cancel, discard, isDiscarded } from "./lifecycle.ts"
 import { maxJobsPerCall } from "./limits.ts"
 import { placeOf, type Progress, stateOf } from "./Progress.ts"
 
@@ -140,7 +140,7 @@ export const handlersOf = (type: Type): Handlers<Procedures, State, never> => ({
     const entry = yield* find(type, state, named, call)
     if (!Outbox.isJob(entry)) return [state, undefined]
     const ending = failure("an operator has cancelled the job", "Cancelled")
-    const outbox = yield* stop(type, state.system.outbox, entry, ending, yield* nowOf(call))
+    const outbox = yield* cancel(type, state.system.outbox, entry, ending, yield* nowOf(call))
     return [withSystem(state, { outbox }), undefined]
   },
   *_queuePurge(state, { olderThanMs, ...filter }, call) {

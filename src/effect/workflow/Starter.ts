@@ -1,5 +1,5 @@
 /**
- * What the engine needs to know of a job that starts an execution, and may wait for it over several attempts.
+ * A job may start an execution in one attempt, and wait for it in later ones. This tells the engine about such a job.
  *
  * @module
  */
@@ -8,6 +8,7 @@ import { Context, type Effect } from "effect"
 export interface Starter {
   /** Whether it has started the execution before. If the result is purged by now, that must not run again. */
   readonly isStarted: boolean
+  /** Runs when the execution is suspended. */
   readonly onSuspended?: Effect.Effect<void>
 }
 

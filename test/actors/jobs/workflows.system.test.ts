@@ -17,7 +17,11 @@ const Napping = WorkflowJob.make(Nap)
 /** The ids of the executions that have come to their end. */
 const ended: Array<string> = []
 
+/** The ids of those whose compensation has run. */
+const undone: Array<string> = []
+
 const nap = Nap.toLayer(Effect.fnUntraced(function* ({ id, ms }) {
+  yield* Nap.withCompensation(Effect.void, () => Effect.delay(Effect.sync(() => void undone.push(id)), "2 seconds"))
   if (ms > 0) yield* DurableClock.sleep({ name: "nap", duration: ms, inMemoryThreshold: 0 })
   ended.push(id)
   return id
@@ -33,7 +37,7 @@ const programOf = (job: typeof Napping, retention: WorkflowEngine.Options["reten
 }
 
 const start = (ids: ReadonlyArray<string>, ms: number, key = hall) =>
-  run(() => Effect.forEach(ids, (id) => Napping.enqueue({ id, ms }), { discard: true }), key)
+  run(() => Effect.forEach(ids, (id) => Napping.enqueue({ id, ms }, { name: id }), { discard: true }), key)
 
 inCluster("more sleeping workflows than places hold up no other, and each result arrives", function* () {
   const sleepers = Arr.makeBy(270, (at) => `sleeper ${at}`)
@@ -63,3 +67,39 @@ inCluster("a workflow does not run again if its result is purged while its job p
   expect(yield* textsOf("ann")).toEqual([expect.stringContaining("purged before its result was read")])
   expect(ended.filter((id) => id === "purged")).toHaveLength(1)
 }, forgetful)
+
+const cancel = (id: string) => run(() => Napping.cancel(id))
+const cancelled = "its actor has cancelled the job"
+
+inCluster("cancelling a job interrupts its workflow, and the result waits for the compensations", function* () {
+  yield* Effect.andThen(start(["asleep"], 20_000), Effect.delay(cancel("asleep"), "1 second"))
+  expect(yield* Effect.delay(textsOf("ann"), "1 second")).toEqual([])
+  expect(yield* Effect.delay(textsOf("ann"), "3 seconds")).toEqual([cancelled])
+  yield* Effect.sleep("30 seconds")
+  expect([undone.includes("asleep"), ended.includes("asleep")]).toEqual([true, false])
+}, programOf(Napping))
+
+inCluster("a cancel reaches a workflow whose job pauses, but one that has ended keeps its result", function* () {
+  yield* Effect.all([start(["paused"], 60_000), start(["early"], 3000)])
+  yield* Effect.delay((yield* startProcess("worker", apart.services[0])).stop, 1000)
+  yield* Effect.delay(Effect.all([cancel("paused"), cancel("paused"), cancel("early")]), "5 seconds")
+  expect(yield* Effect.delay(textsOf("ann"), "1 second")).toEqual([])
+  yield* Effect.andThen(startProcess("worker", apart.services[0]), Effect.sleep("70 seconds"))
+  expect(yield* textsOf("ann")).toEqual(["early", cancelled])
+  expect([undone.includes("paused"), ended.includes("paused")]).toEqual([true, false])
+}, apart)
+
+inCluster("a cancel reaches a workflow whose job has lost its worker", function* () {
+  yield* start(["orphan"], 60_000)
+  yield* Effect.delay((yield* startProcess("worker", apart.services[0])).kill, 1000)
+  yield* Effect.andThen(cancel("orphan"), startProcess("next", apart.services[0]))
+  expect(yield* Effect.delay(textsOf("ann"), "70 seconds")).toEqual([cancelled])
+  expect([undone.includes("orphan"), ended.includes("orphan")]).toEqual([true, false])
+}, apart)
+
+inCluster("a job that is cancelled before its first attempt needs no worker, and starts nothing", function* () {
+  yield* Effect.andThen(start(["never"], 0), Effect.delay(cancel("never"), "1 second"))
+  expect(yield* Effect.delay(textsOf("ann"), "1 second")).toEqual([cancelled])
+  yield* Effect.andThen(startProcess("worker", apart.services[0]), Effect.sleep("5 seconds"))
+  expect([...undone, ...ended]).not.toContain("never")
+}, apart)
