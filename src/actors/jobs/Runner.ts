@@ -11,36 +11,33 @@ import {
   Exit,
   Fiber,
   FiberSet,
-  Formatter,
   type Latch,
   Number as Num,
   Option,
   Result,
   Schedule,
-  Schema,
   Scope,
 } from "effect"
 import { logSafely } from "../../internal/logging.ts"
 import { messageOf, unprintable } from "../../internal/messageOf.ts"
 import { limitStalls } from "../../internal/time/stalls.ts"
-import { Timers } from "../../internal/time/Timers.ts"
-import { isHuge, trimmed } from "../../internal/trimmed.ts"
+import { trimmed } from "../../internal/trimmed.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import { withOwnLiveQueries } from "../../replicated/client/siblings.ts"
 import { shortenDefect } from "../../replicated/machine/longDefects.ts"
 import { toMs } from "../../services/stores/rows.ts"
 import { HostCommand } from "../../services/workers.ts"
 import { keptError } from "../keptError.ts"
-import { problemOfNesting } from "../nesting.ts"
 import { faultIn } from "../unreadable.ts"
-import { asText, failure, failureOfHuge, failureOfSize } from "./failures.ts"
+import { asText, failure } from "./failures.ts"
 import { Intake } from "./Intake.ts"
 import type { Lease } from "./Lease.ts"
-import { envelopeBytes, leaseMs, maxReportBytes, maxWorkerStallMs } from "./limits.ts"
+import { leaseMs, maxWorkerStallMs } from "./limits.ts"
 import { paced } from "./pace.ts"
 import type { Claimed, Outcome } from "./procedures.ts"
 import type { Ending } from "./Progress.ts"
 import { reasonOf } from "./reasonOf.ts"
+import { endingOf } from "./results.ts"
 import { Retries, type Verdict } from "./Retries.ts"
 import { catchStraysOfJobs, containing, hasCalledExit } from "./strays.ts"
 import { Trials } from "./Trials.ts"
@@ -101,10 +98,6 @@ const limitLateBlocking: Effect.Effect<void, never, Scope.Scope> = Effect.flatMa
   return limitStalls(command === "work" ? maxWorkerStallMs : maxNodeStallMs, blocked, "fallback")
 })
 
-/** Trims a result that is too large for any report, because printing it would block the worker. */
-const textOfResult = (result: unknown): string =>
-  Formatter.format(isHuge(result, maxReportBytes) ? trimmed(result) : result)
-
 /** The job keeps only the message of a defect, so its stack goes into the log. */
 const logDefect = (cause: Cause.Cause<unknown>): Effect.Effect<void> =>
   Effect.catchDefect(
@@ -123,14 +116,6 @@ type Conclusion =
   | Extract<Verdict, { readonly _tag: "Retry" }> & { readonly error: string }
 
 const ended = (ending: Ending): Extract<Outcome, { readonly _tag: "Ended" }> => ({ _tag: "Ended", ending })
-
-const partOf = (result: Result.Result<unknown, unknown>): string => Result.isSuccess(result) ? "result" : "error"
-
-/** The time for encoding a huge result. One that fits its limit needs far less. */
-const maxEncodingMs = 500
-
-/** Counting a result's values takes time too, and a job without `success` may return a whole connection. */
-const maxUntimedValues = 5000
 
 const notBegun: Conclusion = { _tag: "Declined", fault: null }
 
@@ -273,13 +258,13 @@ export class Runner {
     exit: Exit.Exit<unknown, unknown>,
     beganMs: number,
   ): Effect.Effect<Conclusion> {
-    if (Exit.isSuccess(exit)) return this.answerInTime(job, Result.succeed(exit.value), null)
+    if (Exit.isSuccess(exit)) return Effect.map(endingOf(this.work, job.held, Result.succeed(exit.value), null), ended)
     // It has a loss, as if its process had ended.
     if (hasCalledExit(exit.cause)) return Effect.as(logDefect(exit.cause), { _tag: "Exited" })
     const error = reasonOf(exit.cause)
     const failed = Cause.findErrorOption(exit.cause)
     if (Option.isSome(failed) && this.work.isAnswer(failed.value)) {
-      return this.answerInTime(job, Result.fail(failed.value), error)
+      return Effect.map(endingOf(this.work, job.held, Result.fail(failed.value), error), ended)
     }
     if (job.cancellation !== undefined) return Effect.succeed(ended(job.cancellation))
     // As with `Effect.retry`, only errors are retried, and no defects.
@@ -296,42 +281,6 @@ export class Runner {
       if (verdict._tag === "Broken") return broken(`has failed with ${reasonOf(verdict.cause)}`)
       return verdict._tag === "Retry" ? { ...verdict, error } : ended(failure(error))
     })
-  }
-
-  /** Only its encoding shows whether a huge result fits, since its Schema may drop parts. But that must not block the worker. */
-  private answerInTime(
-    job: Claimed,
-    result: Result.Result<unknown, unknown>,
-    error: string | null,
-  ): Effect.Effect<Conclusion> {
-    const answer = () => this.answer(job, result, error)
-    if (!isHuge(Result.merge(result), maxUntimedValues)) return Effect.sync(answer)
-    const afterStop = () =>
-      isHuge(Result.merge(result), maxReportBytes) ? ended(failureOfHuge(partOf(result), maxReportBytes)) : answer()
-    return Timers.useSync(({ within }) =>
-      within === undefined ? answer() : Option.getOrElse(within(maxEncodingMs, answer), afterStop)
-    )
-  }
-
-  /** A result that its Schema refuses is still no failure. As text, it stays in the outbox until an operator has seen it. */
-  private answer({ held }: Claimed, result: Result.Result<unknown, unknown>, error: string | null): Conclusion {
-    const [encoded, part] = [Result.try(() => this.work.results().encode(result)), partOf(result)]
-    // A string can be only so long.
-    const hasFailedOtherwise = Result.isFailure(encoded) && !Schema.isSchemaError(encoded.failure)
-    if (hasFailedOtherwise && isHuge(Result.merge(result), maxReportBytes)) {
-      return ended(failureOfHuge(part, maxReportBytes))
-    }
-    const json = Result.getOrElse(
-      encoded,
-      (error) =>
-        `the job's result does not match its Schema: ${keptError(messageOf(error))}; it was ${
-          textOfResult(Result.merge(result))
-        }`,
-    )
-    const tooDeep = problemOfNesting(`its ${part}`, json)
-    if (tooDeep !== undefined) return ended(failure(tooDeep, "TooLarge"))
-    const ending = { result: JSON.stringify(json), error }
-    return ended(failureOfSize(part, [held, ending], maxReportBytes, envelopeBytes) ?? ending)
   }
 
   private report({ attempt, held: { id } }: Claimed, lease: Lease, conclusion: Conclusion): Effect.Effect<void> {
