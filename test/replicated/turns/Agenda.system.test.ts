@@ -271,10 +271,11 @@ it.effect("in a huge crowd, a quick row waits for the slow one of its owner that
     shrinkAgenda()
     const { Add } = yield* Plain.client
     yield* Effect.andThen(Add({ chores: [chore("59 last", "0 patient", 60)] }), Effect.sleep("1 second"))
-    const own = [chore("59 last", "1 patient", 60), chore("59 last", "2", 0)]
+    // The first row is like those of the crowd, so it takes its owner into the pool.
+    const own = [chore("59 last", "0", 1), chore("59 last", "1 patient", 60), chore("59 last", "2", 0)]
     yield* Add({ chores: [...many(600, (at) => chore(`${at}`, `crowd ${at}`, 1)), ...own] })
     yield* Effect.sleep("5 seconds")
-    expect(runs.slice(-602).filter((id) => !id.startsWith("crowd"))).toEqual(["1 patient", "2"])
+    expect(runs.slice(-603).filter((id) => !id.startsWith("crowd"))).toEqual(["0", "1 patient", "2"])
   }).pipe(on(InTurns)))
 
 it.effect("a large burst of slow rows gets few short tries, since each has all rows sorted again", () =>
