@@ -126,10 +126,11 @@ export type Draft = Omit<Entry, "number" | "dueMs">
 export const keyOf = ({ actor, kind, lane, number }: Entry): EntryKey => [actor, kind, lane, number]
 
 /** Timers weigh nothing: each has a name, so they are data like rows, and no queue. */
-export const weightOf = ({ actor, fault, kind, lane, payload, provided = "" }: Draft): number =>
-  kind === "timer"
-    ? 0
-    : limits.entryWeight + actor.length + lane.length + payload.length + provided.length + (fault?.error.length ?? 0)
+export const weightOf = ({ actor, fault, kind, lane, name = "", payload, provided = "" }: Draft): number => {
+  if (kind === "timer") return 0
+  const texts = actor.length + lane.length + name.length + payload.length + provided.length
+  return limits.entryWeight + texts + (fault?.error.length ?? 0)
+}
 
 /** An entry beyond the common room. */
 export type Charged = Draft & { readonly origin: string; readonly tier: string }

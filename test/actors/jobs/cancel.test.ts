@@ -111,3 +111,10 @@ inCluster("fewer jobs can share a name if they are large, whatever their order",
     message: expect.stringContaining('name "big"'),
   })
 }, { services: reporting(untaken(heavy.job)) })
+
+const wordy = probe(() => Effect.void)
+inCluster("the name of a job takes room as its payload does", function* () {
+  const name = "x".repeat(maxWeightPerName / 4)
+  yield* wordy.enqueue(Array(4).fill("small"), { name })
+  expect(yield* Effect.flip(wordy.enqueue(["small"], { name }))).toMatchObject({ code: "NoRoom" })
+}, { services: reporting(untaken(wordy.job)) })
