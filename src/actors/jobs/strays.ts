@@ -116,11 +116,23 @@ const withBlamelessClient = Effect.updateService(ReplicatedClient, (client) => (
 const escaped =
   "an error has escaped from this job, or from one that shares a queue or a connection with it; await each promise, and throw in no callback"
 
+/** A forgotten interval may throw for ever. So after so many errors of one attempt, the log shows number 100, 1000 and so on. */
+const fullyLogged = 10
+
+const logEscape = (error: unknown, number: number): Effect.Effect<void> => {
+  if (number <= fullyLogged) return Effect.logError(escaped, Cause.die(trimmed(error)))
+  if (!Number.isInteger(Math.log10(number))) return Effect.void
+  return Effect.logError(
+    `${escaped}; this is error ${number} of its attempt, and most are left out`,
+    Cause.die(trimmed(error)),
+  )
+}
+
 /** Runs an attempt, and logs the errors that escape from it, also after its end. */
 export const containing = <A, E, R>(attempt: Effect.Effect<A, E, R>): Effect.Effect<A, E, R | ReplicatedClient> =>
   Effect.contextWith((context: Context.Context<never>) => {
-    const blame: Blame = (error) =>
-      void Effect.runForkWith(context)(Effect.logError(escaped, Cause.die(trimmed(error))))
+    let errors = 0
+    const blame: Blame = (error) => void Effect.runForkWith(context)(logEscape(error, ++errors))
     attempts.set(blame, { isInCommand: isInCommand(context) })
     return Effect.acquireUseRelease(count(1), () => blaming(blame, withBlamelessClient(attempt)), () => count(-1))
   })
