@@ -86,7 +86,7 @@ export const describeAll = (receivers: Receivers, schemas: ProvidedByKey, system
   }
   return found.values().map(({ count, fault, noun, to }) =>
     `${counted(count, `waiting ${noun}`)} ${to}: ${fault}. Keep what reads them, or first discard them ` +
-    'with "synod messages". If a new field is at fault, make it optional'
+    `with "synod messages"${fault.includes("Missing key") ? ". If that field is new, make it optional" : ""}`
   )
 }
 
