@@ -8,7 +8,7 @@ import type { Workflow } from "effect/workflow"
 import { Starter } from "../effect/workflow/Starter.ts"
 import * as WorkflowEngine from "../effect/workflow/WorkflowEngine.ts"
 import * as Job from "./Job.ts"
-import { waiters, Waiting } from "./jobs/Waiting.ts"
+import { noteWaiter, Waiting } from "./jobs/Waiting.ts"
 
 /**
  * A job that starts a workflow, and waits for its result. Some process must run the workflow's Layer. Up to 256 are under way
@@ -38,6 +38,6 @@ export const make = <
     concurrency: 256,
     run: (payload) => Waiting.use((waiting) => attempt(payload, waiting)),
   })
-  waiters.add(job.worker.offer)
+  noteWaiter(job.worker)
   return job
 }

@@ -41,7 +41,7 @@ import { endingOf } from "./results.ts"
 import { Retries, type Verdict } from "./Retries.ts"
 import { catchStraysOfJobs, containing, hasCalledExit } from "./strays.ts"
 import { Trials } from "./Trials.ts"
-import { pauseMsAfter, Waiting } from "./Waiting.ts"
+import { isWaiter, pauseMsAfter, Waiting } from "./Waiting.ts"
 import type { Work } from "./Work.ts"
 
 /** How long a worker that stops tries to report. A node waits a little longer for it. */
@@ -51,6 +51,9 @@ const partingMs = 2500
 const minDecisionTime = Duration.minutes(1)
 
 const noEffect = 'its "run" returned no Effect; write it without async, and wrap promises in Effect.tryPromise'
+
+const cancelledElsewhere =
+  "its workflow was cancelled, maybe by an earlier job; to start a new execution, give it another idempotency key"
 
 const expired = "an attempt was interrupted, because its worker could not renew its lease"
 
@@ -267,6 +270,9 @@ export class Runner {
       return Effect.map(endingOf(this.work, job.held, Result.fail(failed.value), error), ended)
     }
     if (job.cancellation !== undefined) return Effect.succeed(ended(job.cancellation))
+    if (isWaiter(this.work) && Cause.hasInterruptsOnly(exit.cause)) {
+      return Effect.succeed(ended(failure(cancelledElsewhere, "Cancelled")))
+    }
     // As with `Effect.retry`, only errors are retried, and no defects.
     if (Option.isNone(failed) || Cause.hasDies(exit.cause)) {
       return Effect.as(logDefect(exit.cause), ended(failure(error)))

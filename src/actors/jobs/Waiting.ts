@@ -5,7 +5,8 @@
  * @module
  */
 import { Context, Effect } from "effect"
-import type { Offer } from "./Work.ts"
+import { violated } from "../../internal/invariant.ts"
+import { type Work, type Worker, works } from "./Work.ts"
 
 export interface Waiting {
   /** Whether an earlier attempt has waited. Then the work must not be started again. */
@@ -20,8 +21,13 @@ export const Waiting: Context.Reference<Waiting> = Context.Reference<Waiting>("@
   defaultValue: () => ({ hasWaited: false, isCancelled: false, begin: Effect.void }),
 })
 
-/** The `offer`s of the jobs whose work goes on elsewhere. */
-export const waiters: WeakSet<Offer> = new WeakSet()
+const waiters = new WeakSet<Work>()
+
+/** Says that the work of a job goes on elsewhere. */
+export const noteWaiter = ({ offer }: Worker): void =>
+  void waiters.add(works.get(offer) ?? violated("a job does not come from Job.make"))
+
+export const isWaiter = (work: Work | undefined): boolean => work !== undefined && waiters.has(work)
 
 const maxPauseMs = 300_000
 

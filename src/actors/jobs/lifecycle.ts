@@ -24,7 +24,7 @@ import { failure, failureOfSize } from "./failures.ts"
 import * as limits from "./limits.ts"
 import type { Outcome } from "./procedures.ts"
 import { ageAbove, type Ending, type Lease, leaseOf, type Progress, type Stage } from "./Progress.ts"
-import { waiters } from "./Waiting.ts"
+import { isWaiter } from "./Waiting.ts"
 import { works } from "./Work.ts"
 
 type Outbox = Outbox.Outbox
@@ -301,7 +301,7 @@ function stopped(type: Type, outbox: Outbox, job: Begun, ending: Ending | null, 
 
 const mayWorkElsewhere = ({ jobs }: Type, { procedure, progress }: Begun): boolean => {
   const worker = jobs.get(procedure)
-  return progress.attempts > 0 && worker !== undefined && waiters.has(worker.offer)
+  return progress.attempts > 0 && worker !== undefined && isWaiter(works.get(worker.offer))
 }
 
 /** Stops a job. If it may have started work elsewhere, it first gets an attempt that stops that work. */

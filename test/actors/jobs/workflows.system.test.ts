@@ -103,3 +103,15 @@ inCluster("a job that is cancelled before its first attempt needs no worker, and
   yield* Effect.andThen(startProcess("worker", apart.services[0]), Effect.sleep("5 seconds"))
   expect([...undone, ...ended]).not.toContain("never")
 }, apart)
+
+inCluster(
+  "a job whose workflow is interrupted from outside is cancelled, and so is a later one with its key",
+  function* () {
+    yield* Effect.andThen(start(["stopped"], 20_000), Effect.sleep("1 second"))
+    const id = yield* Nap.executionId({ id: "stopped", ms: 20_000 })
+    yield* Effect.andThen(Effect.provide(Nap.interrupt(id), WorkflowEngine.layer()), Effect.sleep("4 seconds"))
+    yield* Effect.andThen(start(["stopped"], 20_000), Effect.sleep("1 second"))
+    expect(yield* textsOf("ann")).toEqual(Array(2).fill(expect.stringContaining("its workflow was cancelled")))
+  },
+  programOf(Napping),
+)
