@@ -97,11 +97,13 @@ export const lackOf = (type: string, channels: Channels, channel: Channel, draft
 export const post = (
   channels: Channels,
   channel: Channel,
-  { fault: _fault, pauseMs: _pauseMs, tier: _tier, ...entry }: Outbox.Entry,
+  { fault, pauseMs: _pauseMs, tier: _tier, ...entry }: Outbox.Entry,
   now: Now,
 ): Channels => {
   const last = sentSoFar(channels, channel)
-  const pieces = Array.from(cut([JSON.stringify(entry)], knobs.maxLetterLength))
+  // A split has moved the receiver of a stopped message. That must not cost its new neighbours a whole time limit.
+  const sent = fault?.allowance === "short" ? { fault, ...entry } : entry
+  const pieces = Array.from(cut([JSON.stringify(sent)], knobs.maxLetterLength))
   const letters = pieces.map((text, at) => ({
     ...channel,
     number: last.number + at + 1,
@@ -235,7 +237,7 @@ export const drop = (channels: Channels, received: ReadonlyArray<Receipt>): Chan
   }
 }
 
-/** Only the first piece of a message begins like this, since an entry is flat, and its texts have their quotes escaped. */
+/** Only the first piece of a message begins like this, since only its first field can be an object, and its texts have their quotes escaped. */
 const isFirst = ({ text }: Letter): boolean => /^\{"\w/.test(text)
 
 /** The messages that wait in the channels, apart from one whose first pieces have left. */
