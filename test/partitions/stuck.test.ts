@@ -23,4 +23,8 @@ inCluster("synod messages reaches all partitions, and names one that is missing"
   expect(yield* said(Messages.discard(undefined, far.id))).toEqual([{ discarded: 1 }])
   yield* at(1, crashAll)
   expect(yield* list).toMatchObject([{ id: near.id }, expect.stringContaining("partition 1: ")])
+  expect(yield* said(Messages.purge("Account", JSON.stringify(first), true))).toEqual([
+    { discarded: 1 },
+    expect.stringMatching(/purge again later: partition 1: /),
+  ])
 }, { partitions: 2, services: [accounts(Account, { diesAt: "bad" })] })

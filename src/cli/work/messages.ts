@@ -319,10 +319,10 @@ const purgeAt = Effect.fnUntraced(function* ({ actor, size, ...keeper }: Backlog
 /** Deletes all messages and jobs of one actor for good. Its timers stay. */
 export const purge = Effect.fnUntraced(function* (type: string, sender: string, isAgreed: boolean) {
   const { lack, types } = yield* typesOf(type)
-  if (lack !== undefined) return yield* Effect.fail(lack)
   const all = yield* Effect.forEach(types, (keeper) => backlogsOf(keeper, sender))
   const backlogs = all.flat().filter(({ size }) => size > 0)
   if (backlogs.length === 0) {
+    if (lack !== undefined) return yield* Effect.fail(lack)
     yield* print({ discarded: 0 }, "no message or job of that actor waits, so nothing was deleted")
     return yield* printError('Write the key of the sender as "synod messages show" prints it, without its type.')
   }
@@ -331,4 +331,5 @@ export const purge = Effect.fnUntraced(function* (type: string, sender: string, 
   const discarded = Number.sumAll(yield* Effect.forEach(backlogs, purgeAt))
   yield* print({ discarded }, `that actor's backlog of ${discarded} is deleted`)
   yield* mentionLetters(types)
+  if (lack !== undefined) return yield* failure(`some of it may be left, so purge again later: ${lack.message}`)
 })
