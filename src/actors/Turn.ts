@@ -171,7 +171,7 @@ export class Turn implements Running {
     this.copies?.forget(nameOfRow(name, change))
     this.create()
     this.state = withTable(this.state, name, changed)
-    if (newRows !== undefined) this.mark(name, change.key(), Table.has(changed, change.key()))
+    if (newRows !== undefined) this.mark(newRows.name, change.key(), Table.has(changed, change.key()))
   }
 
   /** Prepares for a new row or timer. */
@@ -213,7 +213,7 @@ export class Turn implements Running {
     const { deletion, state, type } = this
     if (deletion === undefined) return undefined
     checkLayout(type, state, deletion)
-    return new NewRows(name, tableIn(state, name), deletion, state.system.deletions)
+    return new NewRows(type.renames().markOf(name), tableIn(state, name), deletion, state.system.deletions)
   }
 
   /** Keeps a new row or timer from a purge that is under way. */

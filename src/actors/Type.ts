@@ -4,6 +4,7 @@
  * @module
  */
 import { type Context, Effect, Option, Record, Schema } from "effect"
+import { once } from "../internal/memoize.ts"
 import { violated } from "../internal/invariant.ts"
 import { messageOf } from "../internal/messageOf.ts"
 import type { ActorKey, ActorKeys } from "../model/ActorKey.ts"
@@ -19,6 +20,7 @@ import type { Channel } from "../services/partitions/letters.ts"
 import * as Channels from "./Channels.ts"
 import type { Contract } from "./contract.ts"
 import { Deletions } from "./deletion/Deletions.ts"
+import { Renames } from "./deletion/Renames.ts"
 import { isReplayed } from "./replayed.ts"
 import * as StoredCallers from "./StoredCallers.ts"
 import type { Worker } from "./jobs/Work.ts"
@@ -83,6 +85,8 @@ export class Type {
   readonly tables: Readonly<Record<string, Shared>>
   /** How many of its migrations may have moved rows to another table or key. */
   readonly layout: number
+  /** This runs the author's code, so call it only within a time limit. */
+  readonly renames: () => Renames
   /** Older versions of Synod would purge a deleted actor's new rows too. With this in `system.key`, they refuse the state. */
   readonly keyWithMarks: string
   readonly schema: Schema.Codec<State, unknown>
@@ -106,7 +110,9 @@ export class Type {
     this.receivers = new Map([...others, contract].map((one) => [one.name, one]))
     this.uses = new Set([...this.receivers.keys(), ...jobs.keys()])
     this.jobs = jobs
-    this.layout = migrations.filter((step) => step?.table === undefined).length
+    const ofState = migrations.filter((step) => step?.table === undefined)
+    this.layout = ofState.length
+    this.renames = once(() => new Renames(ofState))
     this.keyWithMarks = `${keys.shape}, with marks`
     this.awaited = new Set(awaited)
     this.states = wrappingOf(keys, state, `the state of the actor "${name}"`)

@@ -1,8 +1,11 @@
 /** An actor that is written again while its old rows are still being removed. */
 import { expect, it } from "@effect/vitest"
 import { Effect, Random, Schema } from "effect"
-import { Migration, type ReplicatedService, Table } from "@synod/synod"
+import { Rpc, RpcGroup } from "effect/rpc"
+import { Actor, Migration, type ReplicatedService, Table } from "@synod/synod"
+import { TestCluster } from "@synod/synod/testing"
 import { mencius } from "@synod/synod/variants"
+import { Renames } from "../../src/actors/deletion/Renames.ts"
 import type { State } from "../../src/actors/Type.ts"
 import { LeaderEvaluator } from "../../src/replicated/machine/LeaderEvaluator.ts"
 import { compile } from "../../src/replicated/machine/Procedure.ts"
@@ -116,6 +119,27 @@ it("preflight fails a migration that moves new rows away from their marks, and p
   ])
 })
 
+const Shared = Table.schema(Schema.Struct({ actor: Schema.Unknown }), { key: () => 0 })
+const tablesOf = (...names: Array<string>) => Schema.Struct(Object.fromEntries(names.map((name) => [name, Shared])))
+const moving = (name: string, inputs: Array<string>, outputs: Record<string, string>) =>
+  Migration.state(name, {
+    from: tablesOf(...inputs),
+    to: tablesOf(...Object.keys(outputs)),
+    convert: (old) => Object.fromEntries(Object.entries(outputs).map(([to, from]) => [to, old[from]!])),
+  })
+
+it("a table keeps its name in marks through renames and swaps, and a new one with its old name does not share that", () => {
+  const renames = new Renames([
+    moving("rename", ["a"], { b: "a" }),
+    moving("swap", ["b", "c"], { b: "c", c: "b" }),
+    moving("drop", ["d"], {}),
+    moving("copy", ["e"], { f: "e", g: "e" }),
+  ])
+  const names = ["a", "b", "c", "d", "e", "f"]
+  expect(names.map((name) => renames.markOf(name))).toEqual(["a after rename", "c", "a", "d after drop", "e", "f"])
+  expect(names.filter((name) => renames.isDropped(name))).toEqual(["d"])
+})
+
 inCluster("a handler can delete a large actor and begin again, with rows and timers of the old names", function* () {
   yield* run(function* (room) {
     yield* fill(room, 300)
@@ -155,3 +179,44 @@ inCluster("a failed timer goes with its large actor, although a new timer takes 
   expect(yield* Effect.delay(F.entries, 2000)).toMatchObject([{ kind: "timer", lane: "bill" }])
   expect(yield* Effect.delay(F.entries, 2000)).toMatchObject([{ kind: "failed", lane: "bill" }])
 })
+
+const Shelf = Actor.make("Shelf", {
+  key: Schema.String,
+  rpcs: RpcGroup.make(
+    Rpc.make("Put", { payload: { ids: Schema.Array(Schema.Int), isAnew: Schema.Boolean } }),
+    Rpc.make("Ids", { success: Schema.Array(Schema.Int) }),
+  ),
+})
+const Stored = Table.schema(Schema.Struct({ actor: Schema.String, id: Schema.Int }), {
+  key: ({ actor, id }) => [actor, id],
+})
+const rename = Migration.state("rename", {
+  from: Schema.Struct({ books: Stored }),
+  to: Schema.Struct({ items: Stored }),
+  convert: ({ books }) => ({ items: books }),
+})
+const shelves = (name: "books" | "items", migrations: Array<Migration.Migration>) => {
+  const table = Table.schema(Schema.Struct({ id: Schema.Int }), { key: ({ id }) => id })
+  return Actor.implement(Shelf, {
+    // The handlers use only the table that it has.
+    tables: { [name]: table } as Record<typeof name, typeof table>,
+    migrations,
+    handlers: {
+      *Put({ ids, isAnew }, self) {
+        if (isAnew) yield* self.delete
+        for (const id of ids) yield* self[name].set({ id })
+      },
+      Ids: (_, self) => Effect.map(self[name].range(), (rows) => rows.map(({ id }) => id)),
+    },
+  })
+}
+
+inCluster("the new rows of a deleted actor outlast a migration that renames their table", function* () {
+  const shelf = (yield* Shelf.client)("big")
+  yield* shelf.Put({ ids: [...Array(20_000).keys()], isAnew: false })
+  yield* shelf.Put({ ids: [5, 19_999], isAnew: true })
+  yield* (yield* TestCluster).deploy([shelves("items", [rename])])
+  yield* shelf.Put({ ids: [19_998], isAnew: false })
+  expect(yield* shelf.Ids()).toEqual([5, 19_998, 19_999])
+  expect(yield* Effect.delay(shelf.Ids(), "10 seconds")).toEqual([5, 19_998, 19_999])
+}, { services: [shelves("books", [])] })

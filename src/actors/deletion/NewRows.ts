@@ -12,7 +12,8 @@ import type { Readable, SharedTable } from "../tables.ts"
 import { type Deletion, type Deletions, markOf, marksOf, rowOf } from "./Deletions.ts"
 
 export class NewRows implements Readable {
-  private readonly name: string
+  /** The name of the table in marks. */
+  readonly name: string
   private readonly table: SharedTable
   private readonly deletion: Deletion
   private readonly marks: TableValue

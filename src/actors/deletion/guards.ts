@@ -1,5 +1,5 @@
 /**
- * Only handlers keep the marks of new rows. A migration or an operator would not, and the purge would then take new rows for old ones.
+ * Only handlers keep the marks of new rows. An operator, or a migration that builds a table anew, would not, and the purge would then take new rows for old ones.
  *
  * @module
  */
@@ -24,8 +24,11 @@ function* samplesOf({ system }: State, deletion: Deletion): Generator<ReturnType
 
 const problemWithLayout = (type: Type, state: State, deletion: Deletion): string | undefined => {
   if (deletion.layout === type.layout || deletion.isCleared === true) return undefined
-  const moved = samplesOf(state, deletion)
-    .find(({ key, table }) => !Object.hasOwn(type.tables, table) || !Table.has(tableIn(state, table), key))
+  const renames = type.renames()
+  const moved = samplesOf(state, deletion).find(({ key, table: inMarks }) => {
+    const table = Object.keys(type.tables).find((name) => renames.markOf(name) === inMarks)
+    return table === undefined ? !renames.isDropped(inMarks) : !Table.has(tableIn(state, table), key)
+  })
   return moved &&
     `a migration moves the rows of the table "${moved.table}", but ${type.contract.name} ${deletion.actor} was deleted ` +
       "and written again, and its old rows are still being removed"

@@ -66,7 +66,8 @@ const withoutOld = (type: Type, before: State, deletion: Deletion, step: Step, c
   const parts = type.contract.keys.partsOf(JSON.parse(deletion.actor))
   let state = withSystem(before, { outbox: withoutTimers(before, deletion, step, call) })
   for (const name of Object.keys(type.tables).sort()) {
-    const isOld = (key: Table.Key) => !Table.has(before.system.deletions, Deletions.markOf(deletion, name, key))
+    const inMarks = type.renames().markOf(name)
+    const isOld = (key: Table.Key) => !Table.has(before.system.deletions, Deletions.markOf(deletion, inMarks, key))
     state = withTable(state, name, step.clear(`state.${name}`, tableIn(state, name), parts, isOld))
   }
   return state
