@@ -53,6 +53,7 @@ const pinningOf = (
 export const placementOf = (contract: Contract): Placement => {
   const { bucketOf, keys, partitionKey } = contract
   const bucketOfKey = (json: string) => bucketOf(JSON.parse(json))
+  const ofOwnRow = (key: Key) => bucketOf(keys.fromParts(partsOf(key)))
   const ofSystem = (table: string | undefined, [first, second]: ReadonlyArray<Part>, row: unknown): number => {
     switch (table) {
       case "letters":
@@ -71,8 +72,8 @@ export const placementOf = (contract: Contract): Placement => {
     bucketOfKey,
     partitionKey,
     ...pinningOf(contract),
-    bucketOfRow: ([table, inner], key, row) =>
-      table === "system" ? ofSystem(inner, partsOf(key), row) : bucketOf(keys.fromParts(partsOf(key))),
+    bucketOfRow: ([table, inner], key, row) => table === "system" ? ofSystem(inner, partsOf(key), row) : ofOwnRow(key),
+    bucketAt: ([table], key) => table === "system" ? undefined : ofOwnRow(key),
     sampleKeys: (state) => {
       const [actors, found] = [partAt(state, ["actors"]), madeUpKeys(keys)]
       if (isRows(actors, "Table")) {

@@ -116,6 +116,29 @@ it.each([1, 2, 3, 4, 5, 6, 7, 8])(
   },
 )
 
+/** Copies 20 moving actors in pages of 4 rows, and has these actors written before each page. */
+const copyBeside = (busy: ReadonlyArray<string>) => {
+  const { splitPageRows } = knobs
+  onTestFinished(() => void (knobs.splitPageRows = splitPageRows))
+  knobs.splitPageRows = 4
+  const { source } = splitting()
+  const addTo = (keys: ReadonlyArray<string>) => keys.forEach((key) => source.call("Add", key, { amount: 1 }))
+  addTo(keysIn(128, 256, 20))
+  const copy = source.transfer("copy")
+  const ends = Array.from({ length: 30 }, () => (addTo(busy), copy.next()[1]))
+  return { copy, isDone: ends.at(-1) }
+}
+
+it("a copy catches up, however fast the rows that stay are written", () => {
+  const { copy, isDone } = copyBeside(keysIn(0, 128, 20))
+  expect([isDone, copy.resent]).toEqual([true, 0])
+})
+
+it("a copy comes to the end of its tables, however fast the moving rows are written", () => {
+  const { copy, isDone } = copyBeside(keysIn(128, 256, 20))
+  expect([isDone, copy.progress, copy.backlog]).toEqual([false, 1, 16])
+})
+
 it("a call that is repeated across the cut gets its first answer, and a new one gets a hint", () => {
   const { source: { call, step } } = splitting()
   expect(call("Add", fourth, { amount: 1 }, 900)).toEqual(success(1))

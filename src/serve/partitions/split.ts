@@ -4,10 +4,11 @@
  *
  * @module
  */
-import { Effect, Schedule, Stream } from "effect"
+import { Clock, Effect, Schedule, Stream } from "effect"
 import { cut } from "../../internal/cut.ts"
 import { knobs } from "../../internal/knobs.ts"
 import { messageOf } from "../../internal/messageOf.ts"
+import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { longRest, rest } from "../../internal/time/rest.ts"
 import { ownerOf } from "../../model/Partition.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
@@ -24,6 +25,11 @@ const [firstFreezeMs, maxFreezeMs] = [750, 12_000]
 const maxFreezeForTransactionsMs = 3000
 
 const heldUp = "it waits until no long transaction is open; see synod transactions"
+
+const outrun = "rows of the moving actors change faster than they are copied; it goes on when their writes slow down"
+
+/** A copy that never catches up may still freeze, if it has sent as many rows as are left within this time. */
+const roundMs = 1500
 
 const nextPage = (transfer: Transfer) =>
   Effect.try({ try: () => transfer.next(), catch: (error) => new PartitionRefused({ problem: messageOf(error) }) })
@@ -60,8 +66,13 @@ const awaitTransactions = Effect.fnUntraced(function* ({ local }: Duty, phase: S
 const keepAborting = ({ partitions }: Duty) =>
   Effect.forever(Effect.delay(Effect.provideService(abortSlowTransactions, ReplicatedClient, partitions.home), 100))
 
-/** Returns an effect that sends pages until the target has all that this replica has installed. */
-const makeCatchUp = Effect.fnUntraced(
+/** A copy under way. `sendPage` answers whether the target then has all that this replica has installed. */
+interface Copy<E> {
+  readonly transfer: Pick<Transfer, "backlog" | "resent">
+  readonly sendPage: Effect.Effect<boolean, E>
+}
+
+const beginCopy = Effect.fnUntraced(
   function* (duty: Duty, split: Split, epoch: number, problem: () => string | null) {
     const { Receive } = yield* clientAt(duty, split.target, Partitions.client)
     const transfer = yield* begin(duty, "copy", split, problem)
@@ -76,15 +87,29 @@ const makeCatchUp = Effect.fnUntraced(
       )
       return isDone
     })
-    return Effect.repeat(sendPage, { until: (isDone) => isDone })
+    return { transfer, sendPage }
   },
 )
+
+/** Sends pages until a short freeze is enough for the rest. */
+export const closeIn = Effect.fnUntraced(function* <E>({ sendPage, transfer }: Copy<E>, onOutrun: () => void) {
+  const clock = yield* Clock.Clock
+  while (true) {
+    const [endMs, resent, before] = [monotonicMs(clock) + roundMs, transfer.resent, transfer.backlog]
+    while (monotonicMs(clock) < endMs) if (yield* sendPage) return
+    const { backlog } = transfer
+    if (backlog === undefined) continue
+    if (backlog <= transfer.resent - resent) return
+    if (before !== undefined && backlog >= before) onOutrun()
+  }
+})
 
 /** Catches up and freezes, again and again, until a freeze has lasted long enough for the cut. */
 const freezeUntilCut = Effect.fnUntraced(function* (duty: Duty, split: Split, firstEpoch: number) {
   const { own } = duty
   let problem: string | null = null
-  const catchUp = yield* makeCatchUp(duty, split, firstEpoch, () => problem)
+  const copy = yield* beginCopy(duty, split, firstEpoch, () => problem)
+  const catchUp = closeIn(copy, () => problem = outrun)
   const complain = Effect.delay(Effect.andThen(Effect.sync(() => problem = heldUp), Effect.never), "1 second")
   for (let forMs = firstFreezeMs, epoch = firstEpoch;;) {
     yield* catchUp
@@ -99,7 +124,7 @@ const freezeUntilCut = Effect.fnUntraced(function* (duty: Duty, split: Split, fi
       forMs === firstFreezeMs ? Effect.never : keepAborting(duty),
     )
     problem = haveEnded ? null : heldUp
-    yield* catchUp
+    yield* Effect.repeat(copy.sendPage, { until: (isDone) => isDone })
     if (yield* own.Cut({ epoch })) return
     // The calls that have waited get their turn.
     yield* Effect.sleep(forMs)

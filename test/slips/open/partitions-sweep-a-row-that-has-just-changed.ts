@@ -8,8 +8,8 @@ export const slip: Slip = {
   hint: { service: "partitions" },
   edits: [{
     file: "src/replicated/machine/partitions/Transfer.ts",
-    from: 'this.kind === "copy" ? scan.note(key) : undefined',
-    to: "scan.note(key)",
+    from: 'if (this.kind !== "copy") return false',
+    to: 'if (this.kind !== "copy") return true',
   }],
   witness: Effect.sync(() => {
     const run = new SplitScript()

@@ -2,11 +2,12 @@
  * Makes the pages that copy a range of buckets, or that remove it, while the partition serves.
  *
  * A copy scans each table once, and follows the installed write sets meanwhile. A row that changes behind the scan is sent
- * again. So whenever nothing is left to send, the pages so far add up to the installed state.
+ * again. So whenever nothing is left to send, the pages so far add up to the installed state. Rows may change faster than they
+ * are sent, so every other page belongs to the scans until those have ended.
  *
  * @module
  */
-import { Record } from "effect"
+import { Record, Result } from "effect"
 import { violated } from "../../../internal/invariant.ts"
 import { knobs } from "../../../internal/knobs.ts"
 import { contains, type Range } from "../../../model/Partition.ts"
@@ -50,6 +51,7 @@ type PatchesOf = (key: Key, row: Row) => ReadonlyArray<RowPatch>
 class Scan {
   readonly path: ReadonlyArray<string>
   seen = 0
+  resent = 0
   private last: Key | undefined
   private hasEnded = false
   /** The keys of rows that have changed since they were looked at, by their JSON. */
@@ -63,19 +65,29 @@ class Scan {
     return this.hasEnded && this.changed.size === 0
   }
 
-  note(key: Key): void {
-    const isBehind = this.hasEnded || (this.last !== undefined && compare(key, this.last) <= 0)
-    if (isBehind) this.changed.set(JSON.stringify(key), key)
+  get backlog(): number {
+    return this.changed.size
   }
 
-  *next(rows: Rows, budget: Budget, patchesOf: PatchesOf): Generator<RowPatch> {
+  note(key: Key, mayMove: () => boolean): void {
+    const isBehind = this.hasEnded || (this.last !== undefined && compare(key, this.last) <= 0)
+    if (isBehind && mayMove()) this.changed.set(JSON.stringify(key), key)
+  }
+
+  /** The next rows that have changed. */
+  *resend(rows: Rows, budget: Budget, patchesOf: PatchesOf): Generator<RowPatch> {
     for (const [text, key] of this.changed) {
       if (budget.isSpent) return
       this.changed.delete(text)
+      this.resent++
       // The old row goes first, since a patch would keep the fields that the new one lacks.
       const row = rows.get(key)
       yield* budget.spend<ReadonlyArray<RowPatch>>([[key], ...row === undefined ? [] : patchesOf(key, row)])
     }
+  }
+
+  /** The next rows that it has not looked at. */
+  *advance(rows: Rows, budget: Budget, patchesOf: PatchesOf): Generator<RowPatch> {
     const { hasEnded, last } = this
     if (hasEnded) return
     for (const [key, row] of rows.contents.rows(spanOf({ after: last === undefined ? undefined : [last, last] }))) {
@@ -87,6 +99,8 @@ class Scan {
     this.hasEnded = true
   }
 }
+
+const sum = (counts: Iterable<number>): number => Iterator.from(counts).reduce((a, b) => a + b, 0)
 
 /** A state with empty tables. */
 const withoutRows = (service: string, stored: Stored): Stored => {
@@ -123,6 +137,9 @@ export class Transfer {
   private readonly scans = new Map<string, ReadonlyArray<Scan>>()
   /** The position of the next remembered answer. Their keys are digests, so a copy takes those of all buckets. */
   private nextAnswer = 0
+  /** Whether a page has had room left, so that all rows and answers were sent once. */
+  private hasScanned = false
+  private pages = 0
   private readonly machine: InstalledState
   private readonly kind: "copy" | "remove"
   private readonly range: Range
@@ -135,15 +152,24 @@ export class Transfer {
 
   /** The share of the rows that it has looked at, from 0 to 1. */
   get progress(): number {
-    const sum = (counts: Iterable<number>) => Iterator.from(counts).reduce((a, b) => a + b, 0)
     const total = sum(this.placed().flatMap(({ stored }) => tablesWithin(stored).map(({ rows }) => rows.size)))
-    return Math.min(1, sum(this.scans.values().flatMap((scans) => scans.map(({ seen }) => seen))) / Math.max(1, total))
+    return Math.min(1, this.total("seen") / Math.max(1, total))
+  }
+
+  /** How many changed rows it has yet to send; `undefined` until it has sent all rows once. */
+  get backlog(): number | undefined {
+    return this.hasScanned ? this.total("backlog") : undefined
+  }
+
+  /** How many changed rows it has sent. */
+  get resent(): number {
+    return this.total("resent")
   }
 
   /** Follows a write set. If that changes the form of a service's data, as a migration does, the service starts over. */
   installed({ services }: WriteSet): void {
-    const note = (scan: Scan, key: Key) => this.kind === "copy" ? scan.note(key) : undefined
     for (const { migrations, patch = {}, service } of services) {
+      const note = (scan: Scan, key: Key) => scan.note(key, () => this.mayCopy(service, scan.path, key))
       const scans = this.scans.get(service)
       if (scans !== undefined && (migrations !== undefined || !visitRows(patch, scans, note))) {
         this.scans.delete(service)
@@ -155,20 +181,35 @@ export class Transfer {
   startOver(): void {
     this.scans.clear()
     this.nextAnswer = 0
+    this.hasScanned = false
   }
 
   /** The next page, and whether nothing is left after it. Throws if this program cannot tell which rows are in the range. */
   next(): readonly [Page, isDone: boolean] {
     const { idempotencyCache, surroundings } = this.machine
     const budget = new Budget(surroundings.beginSlice())
-    const changes = this.placed().flatMap((placed) => this.changesOf(placed, budget)).toArray()
+    const resends = this.hasScanned || this.pages++ % 2 === 0
+    const changes = this.placed().flatMap((placed) => this.changesOf(placed, budget, resends)).toArray()
     const remembered: Array<Page["remembered"][number]> = []
     for (const [position, answer] of this.kind === "copy" ? idempotencyCache.since(this.nextAnswer) : []) {
       if (budget.isSpent) return [{ changes, remembered }, false]
       remembered.push(budget.spend(answer))
       this.nextAnswer = position + 1
     }
+    this.hasScanned ||= !budget.isSpent
     return [{ changes, remembered }, this.scans.values().every((scans) => scans.every(({ isDone }) => isDone))]
+  }
+
+  private total(count: "seen" | "resent" | "backlog"): number {
+    return sum(this.scans.values().flatMap((scans) => scans.map((scan) => scan[count])))
+  }
+
+  /** The rows of the actors that stay must not keep a copy busy. If a partition key throws, the next page reports that. */
+  private mayCopy(service: string, path: ReadonlyArray<string>, key: Key): boolean {
+    if (this.kind !== "copy") return false
+    const placement = this.machine.services.get(service)?.service.placement
+    const bucket = Result.getOrUndefined(Result.try(() => placement?.bucketAt(path, key)))
+    return bucket === undefined || contains(this.range, bucket)
   }
 
   private *placed(): Generator<Placed> {
@@ -187,9 +228,14 @@ export class Transfer {
     }
   }
 
-  private *changesOf({ migrations, name, placement, stored }: Placed, budget: Budget): Generator<Change> {
+  private *changesOf(
+    { migrations, name, placement, stored }: Placed,
+    budget: Budget,
+    resends: boolean,
+  ): Generator<Change> {
     let scans = this.scans.get(name)
     if (scans === undefined) {
+      this.hasScanned = false
       const empty = whole(withoutRows(name, stored))
       this.scans.set(name, scans = Array.from(tablesWithin(stored), ({ path }) => new Scan(path)))
       if (this.kind === "copy") yield { service: name, patch: empty, migrations }
@@ -201,7 +247,7 @@ export class Transfer {
         if (!contains(this.range, placement.bucketOfRow(scan.path, key, stored))) return []
         return [this.kind === "copy" ? [key, whole(stored), weight, version, keys] : [key]]
       }
-      const patches = scan.next(rows, budget, patchesOf).toArray()
+      const patches = [...resends ? scan.resend(rows, budget, patchesOf) : [], ...scan.advance(rows, budget, patchesOf)]
       if (patches.length === 0) continue
       yield this.kind === "copy"
         ? ofRows(name, scan.path, patches)
