@@ -36,7 +36,7 @@ export interface Pinned {
 export interface Placement {
   /** It also answers for tables that only other versions have. */
   readonly bucketOfRow: (path: ReadonlyArray<string>, key: Key, row: Stored) => number
-  /** The same without the row; `undefined` if its key does not tell. */
+  /** The bucket of the row with a key; `undefined` if the key alone does not tell. */
   readonly bucketAt: (path: ReadonlyArray<string>, key: Key) => number | undefined
   /** The key is that of an actor, as JSON. */
   readonly bucketOfKey: (key: string) => number
