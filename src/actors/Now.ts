@@ -13,11 +13,13 @@ export interface Now {
   readonly dateMs: number
   /** See `replayed.ts`. */
   readonly isReplayed: boolean
+  /** Whether a node has no room for more data. */
+  readonly isFull?: boolean | undefined
 }
 
 /** The present of a call. */
 export const nowOf = (call: Call): Effect.Effect<Now> =>
   Effect.map(
     Clock.currentTimeMillis,
-    (nowMs) => ({ nowMs, dateMs: call.dateMs ?? nowMs, isReplayed: isReplayed(call) }),
+    (nowMs) => ({ nowMs, dateMs: call.dateMs ?? nowMs, isReplayed: isReplayed(call), isFull: call.isFull }),
   )

@@ -54,6 +54,8 @@ export const Entry = Schema.Struct({
   provided: Schema.optionalKey(Schema.String),
   /** How many messages have led to this one, without a rest. */
   hops: Schema.Natural,
+  /** How many of the latest of those have each gone into a full lane, itself included. Only long chains count them. */
+  overfills: Schema.optionalKey(Schema.Natural),
   /** The bucket of its receiver, if it has come from another partition. Otherwise it belongs to that of its sender. */
   bucket: Schema.optionalKey(Schema.Natural),
   /** Only a job has one. */
@@ -189,9 +191,14 @@ const laneOf = ({ actor, kind, lane }: Draft) => ({ prefix: [actor, kind, lane] 
 /** The least time that an entry waits. Actors that answer each other for ever then leave the cluster nearly idle. */
 export const throttleOf = ({ hops }: Pick<Entry, "hops">): number => hops < limits.maxQuickHops ? 0 : limits.throttleMs
 
-/** The hops of an entry that waits by itself. If it has waited as long as a throttled one, its chain needs no throttle. */
-export const hopsAfter = (waitMs: number, hops: number): number =>
-  waitMs < limits.throttleMs ? hops : Math.min(hops, limits.stormHops)
+/**
+ * The hops of an entry that waits by itself. If it has waited as long as a throttled one, it begins a new chain. But while a node
+ * is full, the count goes on, so that such a loop comes to rest too.
+ */
+export const hopsAfter = (waitMs: number, hops: number, { isFull }: Pick<Now, "isFull">): number => {
+  if (waitMs < limits.throttleMs) return hops
+  return isFull === true ? Math.min(hops, limits.maxHopsWhenFull) : 0
+}
 
 /** How many entries are in the lane of this one. */
 export const lengthOfLane = (outbox: Outbox, draft: Draft): number => Table.count(outbox, laneOf(draft))

@@ -38,9 +38,14 @@ const prepositions: Record<Outbox.Account, string> = { origin: "that began at", 
 export const inWords = (full: Full, draft: Outbox.Charged): string =>
   full === "type" ? "of its type" : `${prepositions[full]} ${Outbox.accounts[full](draft)}`
 
-/** All deeper work shares the last tier, so a storm of messages ends there. */
+const deepHops = 4
+
+/** The first tier for what a run sends. All deeper work shares the last one. */
 export const tierOf = (hops: number, isLater: boolean): string =>
-  isLater ? `later ${Math.min(hops, 1)}` : `today ${Math.min(hops, 4)}`
+  isLater ? `later ${Math.min(hops, 1)}` : `today ${Math.min(hops, deepHops)}`
+
+/** A long chain may begin to grow at any step. So deep work goes on to the next of these when it must, and a storm ends in the last. */
+const deepTiers = [0, 1, 2, 3].map((step) => `today ${deepHops + step}`)
 
 /** What one tier of an outbox held when a run first looked, to within a factor of 1.5. It takes no lock, and waits for no index. */
 export class Tier {
@@ -187,7 +192,8 @@ export class Room {
     }
     if (handled === undefined) return this.charge(draft, place)
     const { entry, entry: { tier }, type } = handled
-    const next = { ...draft, origin: Outbox.originOf(type, entry) }
+    const isOverfill = this.isLong && isLaneFull(Table.unlocked(place.outbox), draft)
+    const next = { ...draft, origin: Outbox.originOf(type, entry), ...isOverfill && { overfills: this.overfills + 1 } }
     const takesItsPlace = type === place.type && !place.isLater && this.sent <= Outbox.weightOf(entry)
     return takesItsPlace ? Result.succeed(tier === undefined ? next : { ...next, tier }) : this.charge(next, place)
   }
@@ -200,12 +206,21 @@ export class Room {
       const held = this.tierIn(type, outbox, ofResults).heldBy("sender", draft.actor)
       if (held > shareOfResults()) return Result.fail("too many results of its jobs wait")
     }
-    const charged = { ...draft, origin: Outbox.originOf(type, draft), tier: tierOf(this.hops, isLater) }
-    const full = this.tierIn(type, outbox, charged.tier).take(charged)
-    if (full === undefined) return Result.succeed(charged)
-    return Result.fail(
-      `too many ${isLater ? "scheduled messages" : "messages and jobs"} ${inWords(full, charged)} wait`,
-    )
+    const take = (tier: string): Result.Result<Outbox.Draft, string> => {
+      const charged = { ...draft, origin: Outbox.originOf(type, draft), tier }
+      const full = this.tierIn(type, outbox, tier).take(charged)
+      if (full === undefined) return Result.succeed(charged)
+      return Result.fail(
+        `too many ${isLater ? "scheduled messages" : "messages and jobs"} ${inWords(full, charged)} wait`,
+      )
+    }
+    const further = isLater ? [] : this.furtherTiers
+    return further.reduce((taken, tier) => Result.orElse(taken, () => take(tier)), take(tierOf(this.hops, isLater)))
+  }
+
+  /** The deep tiers after the first, up to the one after that of its own message. */
+  private get furtherTiers(): ReadonlyArray<string> {
+    return deepTiers.slice(1, deepTiers.findIndex((tier) => tier === this.handled?.entry.tier) + 2)
   }
 
   private lackInLane(draft: Outbox.Draft, { outbox }: Place): string | undefined {
@@ -255,7 +270,15 @@ export class Room {
 
   /** A full lane refuses calls, and ends a storm. */
   private get mindsLanes(): boolean {
-    return this.hops === 0 || this.hops >= limits.stormHops
+    return this.hops === 0 || (this.isLong && this.overfills >= limits.maxOverfills)
+  }
+
+  private get isLong(): boolean {
+    return this.hops >= limits.stormHops
+  }
+
+  private get overfills(): number {
+    return this.handled?.entry.overfills ?? 0
   }
 
   /** A handler may put one entry into a full lane, in place of its own message. That lane may be waiting for this very run. */

@@ -321,7 +321,7 @@ export class Turn implements Running {
 
   private hopsAfter(waitMs: number): number {
     if (waitMs >= limits.restMs) return 0
-    return isReplayed(this.info) ? this.room.hops : Outbox.hopsAfter(waitMs, this.room.hops)
+    return isReplayed(this.info) ? this.room.hops : Outbox.hopsAfter(waitMs, this.room.hops, this.info)
   }
 
   private draftOf(message: Message): Effect.Effect<Omit<Outbox.Draft, "kind" | "lane" | "dateMs">> {

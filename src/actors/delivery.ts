@@ -120,7 +120,7 @@ export const retry = (
   switch (variant._tag) {
     case "FailedJob":
     case "FailedMessage": {
-      const { fault: _fault, progress: _progress, wasTimer, ...draft } = entry
+      const { fault: _fault, overfills: _overfills, progress: _progress, wasTimer, ...draft } = entry
       const lane = wasTimer ? Outbox.laneTo(entry.service, entry.actor) : entry.lane
       const again = { ...draft, lane, kind: variant._tag === "FailedJob" ? "job" : "message", hops: 0 } as const
       return Outbox.append(Table.remove(outbox, Outbox.keyOf(entry)), again, now.nowMs)

@@ -13,8 +13,11 @@ export const maxJobsPerName = 1000
 /** It must also copy their payloads into results. So a name whose jobs weigh more than this takes no further large one. */
 export const maxWeightPerName = 8 * 2 ** 20
 
-/** Neither can a chain of so many messages, each sent by the handler of the last. It may be a storm. */
+/** A chain of so many messages, each sent by the handler of the last, may be a storm. */
 export const stormHops = 16
+
+/** It cannot add to a full lane once so many of its steps in a row have. */
+export const maxOverfills = 2
 
 /** The most that one run may send, in UTF-16 units. */
 export const maxRunWeight = 2 ** 26

@@ -164,6 +164,13 @@ test("work for next month leaves room for today's, even that of the same actor",
   yield* expectServed("planner", 1000)
 })
 
+test("a long chain that fans out at its end drains beside work for next month", function* () {
+  yield* fill(() => pass("planner", to("reader", { afterMs: monthMs })))
+  const pages = Array.from({ length: 8 }, (_, at) => to("pager", { length: at }))
+  yield* pass("pager", ...pages, to("pager", { count: 8 }), to("end", { count: 2, length: 6000 }))
+  expect(yield* Effect.delay(countOf("end"), "1 second")).toBe(16)
+})
+
 for (const partitions of [1, 2]) {
   test(`a full backlog drains in ${partitions} partitions, although each message leads to more`, function* () {
     const steps = (n: number) => [to(`a${n}`, { afterMs: 5000 }), to(`b${n}`, { count: 2 }), to("end", { count: 2 })]

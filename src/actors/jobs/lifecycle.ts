@@ -241,7 +241,7 @@ export function* end(type: Type, before: Outbox, job: Job, ending: Ending | null
   const outbox = Outbox.remove(before, job, now)
   if (ending === null) return outbox
   if (sendsResult(type, job)) {
-    const hops = Outbox.hopsAfter(now.nowMs - Outbox.joinedMsOf(job), job.hops)
+    const hops = Outbox.hopsAfter(now.nowMs - Outbox.joinedMsOf(job), job.hops, now)
     const result = now.isReplayed ? resultOf(job, ending) : chargeResult(outbox, resultOf({ ...job, hops }, ending))
     const fault = now.isReplayed ? undefined : faultOfResult(type, job, ending)
     if (fault === undefined) return Outbox.append(outbox, result, now.nowMs)
