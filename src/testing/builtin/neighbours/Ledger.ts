@@ -5,6 +5,7 @@
  */
 import { Effect, Option, Schedule, Stream } from "effect"
 import * as Admin from "../../../actors/admin.ts"
+import { keyOf } from "../../../actors/Outbox.ts"
 import type { CallError } from "../../../replicated/client/errors.ts"
 import type { ReplicatedClient } from "../../../replicated/client/ReplicatedClient.ts"
 import { actors, alarms, type Errand, glance, type Trace } from "./program.ts"
@@ -49,10 +50,9 @@ const tracesAt = (at: Place): Effect.Effect<ReadonlyArray<Trace>, CallError, Rep
   return Effect.map(look, ({ traces }) => traces)
 }
 
-/** The reasons that an operator sees, by the ids of errands. One that waits behind a faulty entry has that entry's reason. */
-const reasonsIn = Effect.fnUntraced(function* (service: string) {
+const entriesIn = Effect.fnUntraced(function* (service: string) {
   const { _messages } = yield* Admin.contractOf(service).client
-  const entries = yield* Stream.runCollect(
+  return yield* Stream.runCollect(
     Stream.paginate(
       {},
       (paging) =>
@@ -62,7 +62,11 @@ const reasonsIn = Effect.fnUntraced(function* (service: string) {
         ]),
     ),
   )
-  const lanes = Map.groupBy(entries, ({ actor, kind, lane }) => JSON.stringify([actor, kind, lane]))
+})
+
+/** The reasons that an operator sees, by the ids of errands. One that waits behind a faulty entry has that entry's reason. */
+const reasonsIn = Effect.fnUntraced(function* (service: string) {
+  const lanes = Map.groupBy(yield* entriesIn(service), ({ actor, kind, lane }) => JSON.stringify([actor, kind, lane]))
   return Array.from(lanes.values()).flatMap((lane) => {
     const reason = lane[0]?.fault?.error
     return reason === undefined ? [] : lane.map(({ payload }) => [/"id":"([^"]+)"/.exec(payload)?.[1], reason] as const)
@@ -75,7 +79,24 @@ const repeats = ({ steps }: Errand): boolean => steps.some((step) => step._tag =
 const blamesCrashes = (reason: string): boolean => /the job was lost \d+ times|its node had ended during/.test(reason)
 
 /** Such a run puts its actor on probation, and the other work of that actor may have to wait for the end of that. */
-export const isOnProbation = ({ open }: Balance): boolean => open.some((what) => what.includes("or had ended its node"))
+const blamesProbation = (reason: string): boolean => reason.includes("or had ended its node")
+
+export const isOnProbation = ({ open }: Balance): boolean => open.some(blamesProbation)
+
+/** Retries the entries that wait for the end of a probation, as their reason tells an operator to. */
+export const retryOnProbation: Effect.Effect<void, never, ReplicatedClient> = Effect.eventually(
+  Effect.forEach(
+    Object.values(actors),
+    Effect.fnUntraced(function* ({ name }) {
+      const { _retry } = yield* Admin.contractOf(name).client
+      const waiting = (yield* entriesIn(name)).filter(({ fault }) =>
+        fault !== undefined && blamesProbation(fault.error)
+      )
+      yield* Effect.forEach(waiting, (entry) => _retry({ entry: keyOf(entry) }))
+    }),
+    { discard: true },
+  ).pipe(Effect.delay(100)),
+)
 
 /** The errands of one cluster. */
 export class Ledger {
@@ -121,7 +142,8 @@ export class Ledger {
 
   /** Asks the cluster until no errand is open, or this time is over. */
   drain(withinMs: number): Effect.Effect<Balance, never, ReplicatedClient> {
-    const schedule = Schedule.upTo(Schedule.exponential("1 second", 1.5), { duration: withinMs })
+    const pauses = Schedule.min([Schedule.exponential("1 second", 1.5), Schedule.spaced("10 seconds")])
+    const schedule = Schedule.upTo(pauses, { duration: withinMs })
     const balance = Effect.eventually(Effect.delay(this.#balance(), 100))
     return Effect.repeat(balance, { while: ({ open }) => open.length > 0, schedule })
   }

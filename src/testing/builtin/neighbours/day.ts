@@ -22,7 +22,7 @@ import { Dice } from "../../faults/Dice.ts"
 import { busyFor } from "../../simulation/Processor.ts"
 import { type Crash, problemWith } from "./bound.ts"
 import { drawNeighbour, knobs } from "./draw.ts"
-import { type ActorPlace, flat, isOnProbation, Ledger } from "./Ledger.ts"
+import { type ActorPlace, flat, isOnProbation, Ledger, retryOnProbation } from "./Ledger.ts"
 import { act, type Neighbour, tollOf } from "./Neighbour.ts"
 import { errandOf, servicesOn } from "./program.ts"
 import { drawPieces, type Piece, Residents } from "./residents.ts"
@@ -55,6 +55,14 @@ const drainMs = 120_000
 
 /** How long an actor is on probation, if faults have made one of its runs look as if it ended nodes. */
 const probationMs = 300_000
+
+/** A second such run doubles the probation, which no day lasts for. Then an operator steps in. */
+const drainAfterFaults = Effect.fnUntraced(function* (ledger: Ledger, withinMs: number) {
+  const first = yield* ledger.drain(withinMs)
+  if (!isOnProbation(first)) return first
+  const second = yield* ledger.drain(probationMs + withinMs / 2)
+  return isOnProbation(second) ? yield* Effect.andThen(retryOnProbation, ledger.drain(drainMs / 2)) : second
+})
 
 /** Clients wait long, so that a delay shows as such. */
 const timeout = "1 minute"
@@ -158,9 +166,9 @@ const start = Effect.fnUntraced(function* (day: Day, stage: Stage) {
   const asOperator = yield* connect
   let hasBalanced = true
   const balance = Effect.fnUntraced(function* (withinMs: number) {
-    const first = yield* asOperator(ledger.drain(withinMs))
-    const mayTakeLonger = !isCalm && isOnProbation(first)
-    const { listed, open, wrong } = mayTakeLonger ? yield* asOperator(ledger.drain(probationMs + withinMs)) : first
+    const { listed, open, wrong } = yield* asOperator(
+      isCalm ? ledger.drain(withinMs) : drainAfterFaults(ledger, withinMs),
+    )
     if (listed > 0) stage.situations.reached(Situations.listed)
     for (const problem of wrong.slice(0, maxNamed)) stage.violated(problem)
     if (open.length > 0) report(`${open.length} of ${ledger.size} accepted errands have not ended, such as: ${open[0]}`)
