@@ -44,7 +44,10 @@ export const inTurns = <State, Row, Change = never, Used extends string = never>
   return own
 }
 
-/** Marks a result of `inTurns` as Synod's own. Its `ownersOf` and `callOf` need no time limit, and its `onStop` keeps the row. */
+/**
+ * Marks a result of `inTurns` as Synod's own. Its `ownersOf` and `callOf` need no time limit, and its `onStop` keeps the row.
+ * The rows in its index "due" may run in any order.
+ */
 export const builtIn = <Handler extends object>(handler: Handler): Handler => {
   builtInHandlers.add(handler)
   return handler

@@ -297,6 +297,16 @@ it.effect("a row that was sent does not join a crowd of rows that were not", () 
     expect((yield* done).get("sent")!.atMs - atMs - 250).toBeLessThan(100)
   }).pipe(on(InTurns)))
 
+it.effect("nor do many sent rows that come together, beside a huge crowd", () =>
+  Effect.gen(function* () {
+    shrinkAgenda()
+    const crowd = many(1500, (at) => chore(`${at}`, `${at}`, 10, { dueMs: at / 2 }))
+    const sent = many(40, (at) => chore(`to ${at}`, `${at} patient`, 0.1, { sender: `from ${at}`, dueMs: 2000 }))
+    const atMs = yield* (yield* Plain.client).Add({ chores: [...crowd, ...sent] })
+    const all = yield* Effect.delay(done, "20 seconds")
+    expect(Math.max(...sent.map(({ id }) => all.get(id)!.atMs)) - atMs - 2000).toBeLessThan(300)
+  }).pipe(on(InTurns)))
+
 it.effect("the calls of a service without owners do not wait for one stopped row after the other", () =>
   Effect.gen(function* () {
     const { ofCalls } = yield* beside(many(30, (at) => chore("bad", `${at}`, -1, { dueMs: 50 })), 25_000)

@@ -56,7 +56,7 @@ export class Backlog<A extends Item> {
     this.queue = new FairQueue({
       // A light run must not wait for a crowd of heavier ones, even within its procedure.
       procedureOf: ({ isPooled, runnable }, costMs) => {
-        if (isPooled === true) return "pool"
+        if (isPooled === true) return runnable.sender === undefined ? "pool" : `pool of ${runnable.procedure}`
         // The cost of an item may be that of several light runs.
         const { costs } = dependencies.turns
         const isLight = costMs < lightMs || costs.of(runnable) < lightMs

@@ -14,7 +14,7 @@ import { knobs } from "../../../internal/knobs.ts"
 import { textOf } from "../../../model/table/Key.ts"
 import { defaultTimeLimitMs } from "../../machine/annotations.ts"
 import type { DueRow } from "../../machine/DueRows.ts"
-import { DueScan } from "../../machine/DueScan.ts"
+import { DueScan, type Stage } from "../../machine/DueScan.ts"
 import type { LeaderEvaluator } from "../../machine/LeaderEvaluator.ts"
 import { type Runnable, shortened } from "../../machine/Runnable.ts"
 import type { DueCall } from "../../machine/Service.ts"
@@ -25,7 +25,7 @@ import { kindOf } from "../turns/Crowds.ts"
 import { nameOfRun } from "../turns/names.ts"
 import { StoppedHook } from "../turns/RowHooks.ts"
 import type { Ticket, Turns } from "../turns/Turns.ts"
-import { Arrivals, type Owners, pool, RowLanes } from "./RowLanes.ts"
+import { Arrivals, isPool, type Owners, RowLanes } from "./RowLanes.ts"
 import { SkippedRows } from "./SkippedRows.ts"
 
 /** A row to run. */
@@ -77,7 +77,7 @@ export class Agenda {
   /** The long rows that an earlier evaluator has skipped, by name. */
   private readonly paused: Set<string>
   private readonly lanes: RowLanes
-  private readonly arrivals = new WeakMap<DueScan, Arrivals>()
+  private readonly arrivals = new WeakMap<Stage, Arrivals>()
   private readonly faultyHooks = new Set<string>()
   /** They wait here until the time limit of the batch is over. */
   private readonly tickets: Array<Ticket> = []
@@ -242,7 +242,7 @@ export class Agenda {
     }
     if (this.turn !== undefined) return
     if (waiting.size === 0 && this.hasSeenAll && !this.mayHideRows) return this.leaveLanes()
-    this.lanes.forgetEmptyPool()
+    this.lanes.forgetEmptyPools()
     for (const scan of scans) {
       scan.follow((row) => waiting.push(this.stretchOf(row, this.lanes.laneOf(this.ownersOf(row)))))
     }
@@ -250,22 +250,27 @@ export class Agenda {
 
   /** Sorts further due rows into their lanes. */
   private look(scans: ReadonlyArray<DueScan>, hasLookedEnough: () => boolean): void {
-    const { evaluator, waiting } = this
     this.hasSeenAll = true
     for (const scan of scans) {
-      let open: Stretch | undefined
-      let count = 0
-      for (const row of this.lanes.areFull ? [] : scan.advance(evaluator)) {
-        const lane = this.laneOf(row, scan)
-        if (open?.lane === lane) {
-          open.last = row
-          open.runs = Math.min((open.runs ?? 1) + 1, rowsPerTurn)
-        } else waiting.push(open = this.stretchOf(row, lane))
-        if (++count % knobs.rowsPerLook !== 0 || !hasLookedEnough()) continue
-        this.hasSeenAll = false
-        break
-      }
+      // One look always gets through so many.
+      scan.skipToLatest(knobs.rowsPerLook - 1, this.evaluator)
+      if (!scan.stages.every((stage) => this.lookAt(stage, scan, hasLookedEnough))) this.hasSeenAll = false
     }
+  }
+
+  /** Returns false if its time was over first. */
+  private lookAt(stage: Stage, scan: DueScan, hasLookedEnough: () => boolean): boolean {
+    let open: Stretch | undefined
+    let count = 0
+    for (const row of this.lanes.areFull ? [] : stage.advance(this.evaluator)) {
+      const lane = this.laneOf(row, stage, scan)
+      if (open?.lane === lane) {
+        open.last = row
+        open.runs = Math.min((open.runs ?? 1) + 1, rowsPerTurn)
+      } else this.waiting.push(open = this.stretchOf(row, lane))
+      if (++count % knobs.rowsPerLook === 0 && hasLookedEnough()) return false
+    }
+    return true
   }
 
   private nextInLanes(): Stretch | undefined {
@@ -293,7 +298,7 @@ export class Agenda {
     const { lane, last, row, runnable } = stretch
     if (last === row) return stretch
     this.turn = { lane, last, rows: this.rows.after(row, last).take(this.isLight(stretch) ? rowsPerTurn : 1).toArray() }
-    return { row, runnable, lane, isPooled: lane === pool, last: row }
+    return { row, runnable, lane, isPooled: isPool(lane), last: row }
   }
 
   private nextInTurn(): Stretch | undefined {
@@ -317,22 +322,24 @@ export class Agenda {
   }
 
   private stretchOf(row: DueRow, lane: string): Stretch {
-    return { row, runnable: this.runnableOf(row), lane, isPooled: lane === pool, last: row }
+    return { row, runnable: this.runnableOf(row), lane, isPooled: isPool(lane), last: row }
   }
 
   /** The lane of a row that a scan has come to. */
-  private laneOf(row: DueRow, scan: DueScan): string {
+  private laneOf(row: DueRow, stage: Stage, scan: DueScan): string {
     const owners = this.ownersOf(row)
     return this.lanes.laneOf(owners, () => {
-      const arrivals = this.arrivals.get(scan) ?? new Arrivals()
-      this.arrivals.set(scan, arrivals)
-      return arrivals.joins(owners, row.atMs, scan.presentOf(this.evaluator), () => kindOf(this.runnableOf(row)))
+      const arrivals = this.arrivals.get(stage) ?? new Arrivals()
+      this.arrivals.set(stage, arrivals)
+      const kind = () => kindOf(this.runnableOf(row))
+      if (!arrivals.joins(owners, row.atMs, scan.presentOf(this.evaluator), kind)) return undefined
+      return owners.sender === undefined ? scan.index : kind()
     })
   }
 
   /** Whether a slow row waits for its turn where it is. Otherwise it moves to the lane of its actor. */
   private staysIfSlow({ lane, runnable }: Stretch): boolean {
-    return lane === pool ? this.lanes.areCrowded && !this.lanes.wouldPass(lane, runnable) : lane === runnable.actor
+    return isPool(lane) ? this.lanes.areCrowded && !this.lanes.wouldPass(lane, runnable) : lane === runnable.actor
   }
 
   // Rows.

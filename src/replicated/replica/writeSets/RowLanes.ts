@@ -4,9 +4,10 @@
  * A row that was sent joins the lane of its sender or that of its receiver, whichever has more rows. So neither a burst from one
  * actor nor one for one actor holds up any other. Any other row joins the lane of its owner.
  *
- * But most rows of a huge crowd share one lane, the pool. A lane for each of a million nightly timers would fill the heap, and each
+ * But most rows of a huge crowd share one lane, a *pool*. A lane for each of a million nightly timers would fill the heap, and each
  * stop of a batch would throw all of them away. Rows that follow each other in the pool take only a number for each owner, which
- * keeps that owner's later rows behind them.
+ * keeps that owner's later rows behind them. Sent rows have a pool for each procedure, and the others one for each index. So
+ * neither messages nor jobs wait in the pool of the timers.
  *
  * @module
  */
@@ -18,13 +19,15 @@ import { togetherMs } from "../turns/times.ts"
 
 export type Owners = Pick<Runnable, "actor" | "sender">
 
-/** No owner has this name, since it is too long. */
-export const pool: string = "pool".padEnd(maxNameLength + 1)
+/** No owner has a name that begins like this, since it is too long. */
+const poolPrefix = "pool".padEnd(maxNameLength + 1)
+
+export const isPool = (lane: string): boolean => lane.length > maxNameLength && lane.startsWith(poolPrefix)
 
 /** So many owners' rows are counted before the count begins again. */
 const maxCounted = 4096
 
-/** The most owners in the pool. */
+/** The most owners in a pool. */
 const maxPooled = 2 ** 22
 
 /** Old rows have come together if they were due within this part of their age. So an outage makes only a few crowds. */
@@ -64,8 +67,10 @@ interface Waiting {
 
 export class RowLanes {
   private readonly counts = new Map<string, number>()
-  /** The hashes of the owners in the pool. If another owner has the same, that only costs it time. */
-  private readonly pooled = new Set<number>()
+  /** The hashes of the owners in each pool of rows that were not sent. If another owner has the same, that only costs it time. */
+  private readonly pooled = new Map<string, Set<number>>()
+  /** The lanes of the pools, by their short names. A long name is costly to build and to hash. */
+  private readonly pools = new Map<string, string>()
   private readonly waiting: Waiting
 
   constructor(waiting: Waiting) {
@@ -79,25 +84,29 @@ export class RowLanes {
 
   /** Whether they take no further rows for now. */
   get areFull(): boolean {
-    return this.waiting.size >= knobs.maxAgendaRows || this.pooled.size >= maxPooled
+    return this.waiting.size >= knobs.maxAgendaRows || this.pooled.values().some(({ size }) => size >= maxPooled)
   }
 
-  /** The lane for a row. It asks whether that is in a crowd only if it matters. */
-  laneOf(owners: Owners, isInCrowd?: () => boolean): string {
+  /** The lane for a row. `crowdOf` names its pool if it is in a crowd, and is asked only if that matters. */
+  laneOf(owners: Owners, crowdOf?: () => string | undefined): string {
+    const { pooled, pools } = this
     const lane = this.usualLaneOf(owners)
-    if (lane === pool || !this.areCrowded || this.waiting.hasLane(lane) || isInCrowd?.() !== true) return lane
-    if (owners.sender === undefined) this.pooled.add(Hash.string(owners.actor))
+    const name = isPool(lane) || !this.areCrowded || this.waiting.hasLane(lane) ? undefined : crowdOf?.()
+    if (name === undefined) return lane
+    const pool = pools.get(name) ?? poolPrefix + name
+    pools.set(name, pool)
+    if (owners.sender === undefined) pooled.set(pool, (pooled.get(pool) ?? new Set()).add(Hash.string(owners.actor)))
     return pool
   }
 
   /** Whether a row in this lane would pass an earlier one of its owner, which has left the pool. */
   wouldPass(lane: string, { actor, sender }: Owners): boolean {
-    return lane === pool && sender === undefined && this.waiting.hasLane(actor)
+    return isPool(lane) && sender === undefined && this.waiting.hasLane(actor)
   }
 
   /** Call it while no row is out of its lane. */
-  forgetEmptyPool(): void {
-    if (this.pooled.size > 0 && !this.waiting.hasLane(pool)) this.pooled.clear()
+  forgetEmptyPools(): void {
+    for (const pool of this.pooled.keys()) if (!this.waiting.hasLane(pool)) this.pooled.delete(pool)
   }
 
   clear(): void {
@@ -105,9 +114,14 @@ export class RowLanes {
     this.pooled.clear()
   }
 
+  private poolWith(actor: string): string | undefined {
+    for (const [pool, owners] of this.pooled) if (owners.has(Hash.string(actor))) return pool
+    return undefined
+  }
+
   private usualLaneOf({ actor, sender }: Owners): string {
-    const { counts, pooled } = this
-    if (sender === undefined) return pooled.size > 0 && pooled.has(Hash.string(actor)) ? pool : actor
+    const { counts } = this
+    if (sender === undefined) return this.poolWith(actor) ?? actor
     if (counts.size >= maxCounted) counts.clear()
     const from = `from ${sender}`
     return increment(counts, actor) > increment(counts, from) ? actor : from
