@@ -54,7 +54,7 @@ export const Entry = Schema.Struct({
   provided: Schema.optionalKey(Schema.String),
   /** How many messages have led to this one, without a rest. */
   hops: Schema.Natural,
-  /** How many of the latest of those have each gone into a full lane, itself included. Only long chains count them. */
+  /** How many messages in a row, up to this one, have gone into a full lane. Only long chains count them. */
   overfills: Schema.optionalKey(Schema.Natural),
   /** The bucket of its receiver, if it has come from another partition. Otherwise it belongs to that of its sender. */
   bucket: Schema.optionalKey(Schema.Natural),

@@ -40,11 +40,11 @@ export const inWords = (full: Full, draft: Outbox.Charged): string =>
 
 const deepHops = 4
 
-/** The first tier for what a run sends. All deeper work shares the last one. */
+/** The tier that a run tries first. From `deepHops` on, that is always the same one. */
 export const tierOf = (hops: number, isLater: boolean): string =>
   isLater ? `later ${Math.min(hops, 1)}` : `today ${Math.min(hops, deepHops)}`
 
-/** A long chain may begin to grow at any step. So deep work goes on to the next of these when it must, and a storm ends in the last. */
+/** A long chain may begin to grow at any step. So if one of these tiers is full, deep work uses the next. A storm ends in the last. */
 const deepTiers = [0, 1, 2, 3].map((step) => `today ${deepHops + step}`)
 
 /** What one tier of an outbox held when a run first looked, to within a factor of 1.5. It takes no lock, and waits for no index. */
@@ -218,7 +218,7 @@ export class Room {
     return further.reduce((taken, tier) => Result.orElse(taken, () => take(tier)), take(tierOf(this.hops, isLater)))
   }
 
-  /** The deep tiers after the first, up to the one after that of its own message. */
+  /** The other tiers that a deep run may try. It may go one tier beyond that of its own message. */
   private get furtherTiers(): ReadonlyArray<string> {
     return deepTiers.slice(1, deepTiers.findIndex((tier) => tier === this.handled?.entry.tier) + 2)
   }

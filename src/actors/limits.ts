@@ -16,7 +16,7 @@ export const maxWeightPerName = 8 * 2 ** 20
 /** A chain of so many messages, each sent by the handler of the last, may be a storm. */
 export const stormHops = 16
 
-/** It cannot add to a full lane once so many of its steps in a row have. */
+/** Such a chain may overfill a lane for only so many steps in a row. */
 export const maxOverfills = 2
 
 /** The most that one run may send, in UTF-16 units. */

@@ -1,5 +1,5 @@
 /**
- * What the service of a type of actor does when a job is due, and when a worker calls.
+ * Handles the due jobs of a type of actor, and the calls of their workers.
  *
  * @module
  */

@@ -1,7 +1,7 @@
 /**
  * Goes through one due index of a table while that table changes, and finds each due row once.
  *
- * New rows lie behind all older ones, and going through a large burst takes seconds. So where the order does not matter, a scan
+ * New rows come after all older ones in the index, and going through a large burst takes seconds. So where the order does not matter, a scan
  * can skip to the present. It leaves a *gap*, and goes through that when it has time.
  *
  * @module

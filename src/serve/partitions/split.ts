@@ -28,7 +28,7 @@ const heldUp = "it waits until no long transaction is open; see synod transactio
 
 const outrun = "rows of the moving actors change faster than they are copied; it goes on when their writes slow down"
 
-/** A copy that never catches up may still freeze, if it has sent as many rows as are left within this time. */
+/** A copy that never catches up may still freeze, if it can send the rest in about this time. */
 const roundMs = 1500
 
 const nextPage = (transfer: Transfer) =>
