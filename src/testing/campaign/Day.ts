@@ -238,6 +238,8 @@ export interface Options {
   readonly observes?: boolean
 }
 
+const graceMsOf = ({ setup: { extraMs = 0 } }: Plan): number => graceMs + extraMs
+
 const simulate = (plan: Plan, options: Options, drawn: Knobs, scale: number) => {
   const { durationMs, schedule, seed, subject } = plan
   const knobs = scaled(drawn, scale)
@@ -252,7 +254,7 @@ const simulate = (plan: Plan, options: Options, drawn: Knobs, scale: number) => 
   return Simulation.runExit(quietly, {
     seed,
     record: options.record ?? false,
-    duration: Math.max(durationMs, Schedule.moments(schedule).at(-1)?.atMs ?? 0) + graceMs,
+    duration: Math.max(durationMs, Schedule.moments(schedule).at(-1)?.atMs ?? 0) + graceMsOf(plan),
   }).pipe(Effect.provideService(Knobs, knobs), Effect.map((report) => ({ ...report, day, knobs })))
 }
 
@@ -288,7 +290,7 @@ export const live: (
     const error = Cause.squash(exit.cause)
     if (!(error instanceof Simulation.RealWorld)) defect(Cause.pretty(exit.cause))
     else if (!violations.some(({ what }) => what.includes(`${error.what} ${error.where}`))) defect(error.message)
-  } else if (Option.isNone(exit.value)) defect(`the day did not end within ${graceMs} ms of its last fault`)
+  } else if (Option.isNone(exit.value)) defect(`the day did not end within ${graceMsOf(plan)} ms of its last fault`)
   const [skewMs, claimedMs] = [day?.clocks.skewMs ?? 0, skewOf(subject.claims ?? subject.protocol)]
   const verdict = {
     subject: subject.name,

@@ -96,6 +96,8 @@ export interface Setup {
   readonly boundMs: number
   /** After a restart of all nodes, every node has all acknowledged data within this time, in milliseconds. */
   readonly restoreMs: number
+  /** A day must end within ten minutes of its last fault, plus this time in milliseconds. Default: 0. */
+  readonly extraMs?: number
   /**
    * Starts the cluster, its clients and its watchers. They end when the scope closes. They must not judge the `liars`,
    * of which there are none by default.

@@ -5,7 +5,6 @@
  */
 import { Effect, Option, Schedule, Stream } from "effect"
 import * as Admin from "../../../actors/admin.ts"
-import { keyOf } from "../../../actors/Outbox.ts"
 import type { CallError } from "../../../replicated/client/errors.ts"
 import type { ReplicatedClient } from "../../../replicated/client/ReplicatedClient.ts"
 import { actors, alarms, type Errand, glance, type Trace } from "./program.ts"
@@ -79,24 +78,7 @@ const repeats = ({ steps }: Errand): boolean => steps.some((step) => step._tag =
 const blamesCrashes = (reason: string): boolean => /the job was lost \d+ times|its node had ended during/.test(reason)
 
 /** Such a run puts its actor on probation, and the other work of that actor may have to wait for the end of that. */
-const blamesProbation = (reason: string): boolean => reason.includes("or had ended its node")
-
-export const isOnProbation = ({ open }: Balance): boolean => open.some(blamesProbation)
-
-/** Retries the entries that wait for the end of a probation, as their reason tells an operator to. */
-export const retryOnProbation: Effect.Effect<void, never, ReplicatedClient> = Effect.eventually(
-  Effect.forEach(
-    Object.values(actors),
-    Effect.fnUntraced(function* ({ name }) {
-      const { _retry } = yield* Admin.contractOf(name).client
-      const waiting = (yield* entriesIn(name)).filter(({ fault }) =>
-        fault !== undefined && blamesProbation(fault.error)
-      )
-      yield* Effect.forEach(waiting, (entry) => _retry({ entry: keyOf(entry) }))
-    }),
-    { discard: true },
-  ).pipe(Effect.delay(100)),
-)
+export const isOnProbation = ({ open }: Balance): boolean => open.some((what) => what.includes("or had ended its node"))
 
 /** The errands of one cluster. */
 export class Ledger {

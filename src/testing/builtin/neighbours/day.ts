@@ -22,7 +22,7 @@ import { Dice } from "../../faults/Dice.ts"
 import { busyFor } from "../../simulation/Processor.ts"
 import { type Crash, problemWith } from "./bound.ts"
 import { drawNeighbour, knobs } from "./draw.ts"
-import { type ActorPlace, flat, isOnProbation, Ledger, retryOnProbation } from "./Ledger.ts"
+import { type ActorPlace, flat, isOnProbation, Ledger } from "./Ledger.ts"
 import { act, type Neighbour, tollOf } from "./Neighbour.ts"
 import { errandOf, servicesOn } from "./program.ts"
 import { drawPieces, type Piece, Residents } from "./residents.ts"
@@ -53,15 +53,12 @@ const beganMs = 1000
 /** How long work may outlast the start of the last piece, and then again until all that was accepted has ended. */
 const drainMs = 120_000
 
-/** How long an actor is on probation, if faults have made one of its runs look as if it ended nodes. */
-const probationMs = 300_000
+/** How long an actor is on probation, if faults have made two of its runs look as if they ended nodes. */
+const probationMs = 600_000
 
-/** A second such run doubles the probation, which no day lasts for. Then an operator steps in. */
 const drainAfterFaults = Effect.fnUntraced(function* (ledger: Ledger, withinMs: number) {
   const first = yield* ledger.drain(withinMs)
-  if (!isOnProbation(first)) return first
-  const second = yield* ledger.drain(probationMs + withinMs / 2)
-  return isOnProbation(second) ? yield* Effect.andThen(retryOnProbation, ledger.drain(drainMs / 2)) : second
+  return isOnProbation(first) ? yield* ledger.drain(probationMs + withinMs) : first
 })
 
 /** Clients wait long, so that a delay shows as such. */
@@ -203,6 +200,7 @@ export const setupOf = (config: Config, protocol: LogProtocol, dice: Dice): Setu
     minority: "recovers too",
     boundMs: answerMs + drainMs,
     restoreMs: answerMs + drainMs,
+    extraMs: probationMs,
     start: (stage) => start({ ...config, protocol, watched, pieces }, stage),
   }
 }
