@@ -10,7 +10,7 @@ import { first, fourth, inCluster, split, third } from "./fixture.ts"
 
 /** A copy that sends 1,000 rows a second, while a writer keeps so many changed. */
 const behind = Effect.fnUntraced(function* (backlog: number) {
-  const [transfer, seen] = [{ backlog, resent: 0 }, { isOutrun: false }]
+  const [transfer, seen] = [{ backlog, resent: 0, unseen: 0 }, { isOutrun: false }]
   const sendPage = Effect.delay(Effect.sync(() => (transfer.resent += 100, false)), "100 millis")
   const fiber = yield* Effect.forkChild(closeIn({ transfer, sendPage }, () => seen.isOutrun = true))
   yield* TestClock.adjust("5 seconds")

@@ -2,8 +2,11 @@
 import { expect } from "@effect/vitest"
 import { Array as Arr, Clock, Effect, Fiber, Schedule, Schema, Stream } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
+import { onTestFinished } from "vitest"
 import { Actor, Live, Migration, ReplicatedClient, Table, Transaction } from "@synod/synod"
-import { TestCluster } from "@synod/synod/testing"
+import { busyFor, TestCluster } from "@synod/synod/testing"
+import { knobs } from "../../src/internal/knobs.ts"
+import { Transfer } from "../../src/replicated/machine/partitions/Transfer.ts"
 import { TableInfo } from "../../src/replicated/wire/rows.ts"
 import type { Services } from "../../src/serve/services.ts"
 import { Partitions } from "../../src/services/partitions/contract.ts"
@@ -321,3 +324,27 @@ inCluster("a type that is deployed after a split spreads over the partitions, an
 inCluster("a version without actors does not take a later partition for the first", function* () {
   expect((yield* Effect.flip(deployAll())).message).toContain("only a program with actors can have partitions")
 }, { partitions: 2 })
+
+inCluster("a split that a writer outruns says so, and ends once that writer stops", function* () {
+  const [{ splitPageRows }, { next }] = [knobs, Transfer.prototype]
+  onTestFinished(() => {
+    knobs.splitPageRows = splitPageRows
+    Transfer.prototype.next = next
+  })
+  // The copy sends 40 rows a second, and the writer adds more.
+  knobs.splitPageRows = 2
+  Transfer.prototype.next = function () {
+    busyFor(50)
+    return next.call(this)
+  }
+  const tell = (yield* Account.client)(fourth).Tell({ to: fourth, text: "busy" })
+  const splitting = yield* Effect.forkChild(Effect.delay(split, 100))
+  const problem = Effect.repeat(Effect.map(report, ({ problem }) => problem), {
+    until: (problem) => problem !== null,
+    schedule: Schedule.spaced("100 millis"),
+  })
+  const write = Effect.forever(Effect.delay(Effect.replicateEffect(tell, 12, { concurrency: 12 }), 50))
+  expect(yield* Effect.raceFirst(problem, write)).toContain("change faster than they are copied")
+  yield* Fiber.join(splitting)
+  expect((yield* report).problem).toBeNull()
+})

@@ -68,7 +68,7 @@ const keepAborting = ({ partitions }: Duty) =>
 
 /** A copy under way. `sendPage` answers whether the target then has all that this replica has installed. */
 interface Copy<E> {
-  readonly transfer: Pick<Transfer, "backlog" | "resent">
+  readonly transfer: Pick<Transfer, "backlog" | "resent" | "unseen">
   readonly sendPage: Effect.Effect<boolean, E>
 }
 
@@ -91,16 +91,18 @@ const beginCopy = Effect.fnUntraced(
   },
 )
 
+const hasNotShrunk = (before: number | undefined, after: number | undefined): boolean =>
+  before !== undefined && after !== undefined && 0 < before && before <= after
+
 /** Sends pages until a short freeze is enough for the rest. */
 export const closeIn = Effect.fnUntraced(function* <E>({ sendPage, transfer }: Copy<E>, onOutrun: () => void) {
   const clock = yield* Clock.Clock
   while (true) {
-    const [endMs, resent, before] = [monotonicMs(clock) + roundMs, transfer.resent, transfer.backlog]
+    const endMs = monotonicMs(clock) + roundMs
+    const { backlog, resent, unseen } = transfer
     while (monotonicMs(clock) < endMs) if (yield* sendPage) return
-    const { backlog } = transfer
-    if (backlog === undefined) continue
-    if (backlog <= transfer.resent - resent) return
-    if (before !== undefined && backlog >= before) onOutrun()
+    if (transfer.backlog !== undefined && transfer.backlog <= transfer.resent - resent) return
+    if (hasNotShrunk(backlog, transfer.backlog) || hasNotShrunk(unseen, transfer.unseen)) onOutrun()
   }
 })
 

@@ -69,6 +69,11 @@ class Scan {
     return this.changed.size
   }
 
+  /** About how many of so many rows it has yet to come to. */
+  unseenOf(size: number): number {
+    return this.hasEnded ? 0 : Math.max(1, size - this.seen)
+  }
+
   note(key: Key, mayMove: () => boolean): void {
     const isBehind = this.hasEnded || (this.last !== undefined && compare(key, this.last) <= 0)
     if (isBehind && mayMove()) this.changed.set(JSON.stringify(key), key)
@@ -101,6 +106,11 @@ class Scan {
 }
 
 const sum = (counts: Iterable<number>): number => Iterator.from(counts).reduce((a, b) => a + b, 0)
+
+const tableAt = (service: string, stored: Stored, path: ReadonlyArray<string>): Rows => {
+  const rows = partAt(stored, path)
+  return isRows(rows, "Table") ? rows : violated(`a table of "${service}" has gone without a write set`)
+}
 
 /** A state with empty tables. */
 const withoutRows = (service: string, stored: Stored): Stored => {
@@ -154,6 +164,15 @@ export class Transfer {
   get progress(): number {
     const total = sum(this.placed().flatMap(({ stored }) => tablesWithin(stored).map(({ rows }) => rows.size)))
     return Math.min(1, this.total("seen") / Math.max(1, total))
+  }
+
+  /** About how many rows its scans have yet to come to. New rows may arrive ahead of them. */
+  get unseen(): number {
+    const counts = this.scans.entries().flatMap(([name, scans]) => {
+      const stored = this.machine.records.get(name)?.data.stored
+      return stored === undefined ? [] : scans.map((scan) => scan.unseenOf(tableAt(name, stored, scan.path).size))
+    })
+    return sum(counts)
   }
 
   /** How many changed rows it has yet to send; `undefined` until it has sent all rows once. */
@@ -241,8 +260,7 @@ export class Transfer {
       if (this.kind === "copy") yield { service: name, patch: empty, migrations }
     }
     for (const scan of scans) {
-      const rows = partAt(stored, scan.path)
-      if (!isRows(rows, "Table")) violated(`a table of "${name}" has gone without a write set`)
+      const rows = tableAt(name, stored, scan.path)
       const patchesOf: PatchesOf = (key, { keys, stored, version, weight }) => {
         if (!contains(this.range, placement.bucketOfRow(scan.path, key, stored))) return []
         return [this.kind === "copy" ? [key, whole(stored), weight, version, keys] : [key]]
