@@ -3,7 +3,7 @@ import { expect } from "@effect/vitest"
 import { Duration, Effect, Fiber } from "effect"
 import { Transaction } from "@synod/synod"
 import { busyFor, TestCluster } from "@synod/synod/testing"
-import { hall, Inbox, inbox, inCluster, type Room, room, run, textsOf } from "./fixture.ts"
+import { hall, Inbox, inbox, inCluster, Room, room, run, script, textsOf } from "./fixture.ts"
 
 const lock = Effect.fnUntraced(function* (key: string, ms: number) {
   const put = (yield* Inbox.client)(key).Put({ text: "locked" })
@@ -125,3 +125,53 @@ for (const [kind, lockMs] of [["message", 2000], ["message", 9000], ["call", 200
     expect(runs).toBe(2)
   }, { services: [room(), slow], timeLimits: true })
 }
+
+const soon = <E, R>(act: Effect.Effect<unknown, E, R>) =>
+  Effect.map(Effect.timed(act), ([took]) => expect(Duration.toMillis(took)).toBeLessThan(100))
+
+const touch = (name: string) => run((self) => self.update(({ topic }) => ({ topic: `${topic}.` })), { ...hall, name })
+
+const keepOpen = <E, R>(calls: Effect.Effect<unknown, E, R>) =>
+  Effect.andThen(
+    Effect.forkChild(Transaction.run(Effect.andThen(calls, Effect.sleep(8000)), { timeout: "30 seconds" })),
+    Effect.sleep(100),
+  )
+
+const large = script(function* (self) {
+  yield* self.update(() => ({ topic: "filled" }))
+  for (let at = 0; at < 2100; at++) yield* self.lines.set({ id: `${at}`, by: "bulk" })
+})
+
+for (const kind of ["message", "call"]) {
+  inCluster(`a ${kind} that needs more locks than a transaction may have holds up only its actor`, function* () {
+    const big = { ...hall, name: "big" }
+    yield* keepOpen(touch("big"))
+    if (kind === "message") yield* run(() => Room.send(big).Run(large))
+    else yield* Effect.forkChild((yield* Room.client)(big).Run(large))
+    yield* Effect.all([Effect.sleep(500), soon(touch("plain")), soon(Transaction.run(touch("other")))])
+    expect(yield* Effect.delay(run((self) => self.lines.count(), big), 8000)).toBe(2100)
+  })
+}
+
+inCluster("a call passes one that waits for another actor's lock", function* () {
+  const rename = script((self) => self.update(({ topic }) => ({ topic: `${topic} both` })))
+  const direct = (name: string) => Room.local({ ...hall, name }).Run(rename)
+  yield* keepOpen(touch("bad"))
+  yield* Effect.forkChild(run(() => Effect.andThen(direct("ann"), direct("bad"))))
+  yield* Effect.delay(soon(touch("ann")), 100)
+  expect(yield* Effect.delay(run((self) => self.state, { ...hall, name: "ann" }), 8500)).toEqual({
+    topic: "none. both",
+  })
+})
+
+inCluster("a list that waits for a transaction with another home holds up no writer", function* () {
+  const at = yield* Inbox.client
+  const put = (key: string) => at(key).Put({ text: "" })
+  const [locked, free] = [[..."abcdefgh"], [..."stuvwxyz"]]
+  yield* keepOpen(Effect.forEach(locked, put))
+  const list = yield* Effect.forkChild(Inbox.list({}))
+  yield* Effect.sleep(100)
+  yield* Effect.forEach(free, (key) => Effect.andThen(soon(put(key)), soon(Transaction.run(put(key)))))
+  expect(list.pollUnsafe()).toBeUndefined()
+  yield* Fiber.join(list)
+}, { partitions: 2 })

@@ -9,11 +9,11 @@ import type { Ticket } from "../../wire/transactions.ts"
 import { type Answer, type Call, done } from "../Batch.ts"
 import * as ClusterVersion from "../ClusterVersion.ts"
 import type { DueRow } from "../DueRows.ts"
-import { maxLockWaitMs, onGrid } from "../limits.ts"
+import { maxLockWaitMs, maxTransactionLocks, onGrid } from "../limits.ts"
 import type { ServiceInstance } from "../ServiceInstance.ts"
 import type { KeptAnswer } from "../Sessions.ts"
 import type { Timestamp } from "../Timestamp.ts"
-import { bounded, type Claim, type Lock, LockSet, type Rank } from "./locks.ts"
+import { bounded, type Claim, type Lock, LockSet, type Rank, untilEndOf } from "./locks.ts"
 import { SpeculativeRun } from "./SpeculativeRun.ts"
 import type { TransactionRecords } from "./TransactionRecords.ts"
 import { type Effects, Transactions } from "./Transactions.ts"
@@ -155,9 +155,16 @@ export class Scheduler {
   awaitLocks(name: string, locks: ReadonlyArray<Lock>): Answer {
     const job: Job = { _tag: "Read", name }
     if (this.transactions.waiters.find(job) !== undefined) return waiting
-    const answer = this.waitIfLocked(job, new LockSet(locks))
+    const answer = this.waitIfLocked(job, this.neededToRead(new LockSet(locks)))
     if (answer === undefined) this.late.push([nameOfJob(job), done])
     return answer ?? waiting
+  }
+
+  /** Only a transaction that is open now, and has another home, may have committed before the read began. */
+  private neededToRead(lockSet: LockSet): LockSet {
+    const { followsOldRules, held } = this.transactions
+    if (followsOldRules) return lockSet
+    return new LockSet(held.conflictsOf(lockSet).flatMap((open) => open.isAtHome ? [] : untilEndOf(open)))
   }
 
   /** Runs all jobs whose turn has come. Call it after each entry. */
@@ -192,7 +199,7 @@ export class Scheduler {
   /** Of the quick rows that wait for the same locks, only the first gets a place. */
   private enqueueRow(service: string, row: DueRow): void {
     const { lockSet } = this.blockersOfDueWork.get(service) ?? violated("a due row waits without a blocker")
-    const { marks } = this.contested(bounded(lockSet))
+    const { marks } = this.contested(lockSet)
     const isOfRow = ({ job }: Waiter) => job._tag === "Due" && this.runner.instanceOf(job.name) === undefined
     const others = this.transactions.waiters.all.filter(isOfRow)
     const isSlow = this.runner.isRowSlow()
@@ -247,23 +254,29 @@ export class Scheduler {
     const { runner: { timestamp: { nowMs } }, transactions } = this
     if (!transactions.locks.hasConflict(lockSet)) return undefined
     const earlier = transactions.waiters.find(job) ?? (this.woken?.name === nameOfJob(job) ? this.woken : undefined)
-    // Due work keeps no lock, so it delays nobody by passing the queue. A row without a place would never get a turn behind it.
-    const passesQueue = job._tag === "Due" && !transactions.followsOldRules
-    const blocker = passesQueue
+    const blocker = transactions.passesQueue(job)
       ? transactions.held.conflictsOf(lockSet)[0]
       : transactions.blockerOf({ lockSet, rank: this.rankOf(job, lockSet, earlier) })
     if (blocker === undefined) return undefined
     if (job._tag === "Due") this.blockersOfDueWork.set(job.name, { lockSet, rank: blocker.rank })
     if (earlier !== undefined && transactions.waiters.has(earlier)) return waiting
-    const wanted = passesQueue ? this.contested(bounded(lockSet)) : bounded(lockSet)
+    const wanted = this.wantedBy(job, lockSet)
     const expiryMs = earlier?.expiryMs ?? (job._tag === "Due" ? Infinity : onGrid(nowMs + maxLockWaitMs))
     return this.wait(job, { lockSet: wanted, rank: this.rankOf(job, wanted, earlier) }, expiryMs)
   }
 
-  /** Due work queues only for the locks that are in its way. The others, as that on the lane of a message, would hold up its sender. */
-  private contested({ locks }: LockSet): LockSet {
-    const isContested = (lock: Lock) => this.transactions.locks.hasConflict(new LockSet([lock]))
-    return new LockSet(locks.filter((lock) => lock._tag === "Shared" || isContested(lock)))
+  /** The locks that a job queues for. Those of due work include the lane of a message, which would hold up its sender. */
+  private wantedBy(job: Job, lockSet: LockSet): LockSet {
+    if (this.transactions.followsOldRules) return bounded(lockSet)
+    return job._tag === "Due" || lockSet.size > maxTransactionLocks ? this.contested(lockSet) : lockSet
+  }
+
+  /** The locks that are in the way. Of too many, it takes some that are held, so that their job is sure to wait. */
+  private contested({ locks, size }: LockSet): LockSet {
+    const claims = size > maxTransactionLocks ? this.transactions.held : this.transactions.locks
+    const kept = locks.values().filter((lock) => lock._tag === "Shared" || claims.hasConflict(new LockSet([lock])))
+    const shared = locks.filter(({ _tag }) => _tag === "Shared")
+    return new LockSet([...kept.take(maxTransactionLocks), ...shared])
   }
 
   /** A job outside any transaction wounds nobody. So it counts as younger than all holders, whatever their clocks say. */

@@ -128,6 +128,11 @@ export class Transactions extends TransactionRecords {
     return job._tag === "Due" || this.waiters.admits(this.followsOldRules ? [] : ownersOfJob(job))
   }
 
+  /** Work outside a transaction keeps no lock, so it delays nobody by passing those that wait. It waits only for holders. */
+  passesQueue(job: Job): boolean {
+    return !this.followsOldRules && (job._tag !== "Call" || job.transaction === undefined)
+  }
+
   enqueue(waiter: Waiter): void {
     this.writes.push({ _tag: "Enqueued", waiter: waiter.image })
     this.addWaiter(waiter)
@@ -144,7 +149,7 @@ export class Transactions extends TransactionRecords {
       this.hasFreed = false
       for (const waiter of this.waiters.all) {
         if (!this.waiters.has(waiter) || this.exists(waiter.behind)) continue
-        waiter.behind = this.blockerOf(waiter)
+        waiter.behind = this.passesQueue(waiter.job) ? this.held.anyConflictOf(waiter.lockSet) : this.blockerOf(waiter)
         if (waiter.behind !== undefined) continue
         this.dequeue(waiter)
         run(waiter)

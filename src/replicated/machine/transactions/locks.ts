@@ -195,7 +195,7 @@ export class LockSet {
   }
 }
 
-/** If a waiter needs too many locks, it waits for the whole services instead. */
+/** Replaces too many locks by those on their whole services. */
 export const bounded = (lockSet: LockSet): LockSet =>
   lockSet.size <= maxTransactionLocks ? lockSet : new LockSet(
     lockSet.locks.flatMap(({ _tag, service }): ReadonlyArray<Lock> =>
@@ -219,6 +219,15 @@ export interface Claim {
 
 const countOlder = (claims: ReadonlyArray<Claim>, own: Rank): number =>
   firstThat(claims, ({ rank }) => byAge(rank, own) >= 0)
+
+/** The fewest locks that are free once a holder has ended; none if it has changed nothing. They keep no other writer waiting. */
+export const untilEndOf = ({ lockSet: { locks } }: Claim): ReadonlyArray<Lock> => {
+  const change = locks.find(({ _tag }) => _tag === "Write" || _tag === "Exclusive")
+  if (change === undefined) return []
+  const shared: Lock = { _tag: "Shared", service: change.service }
+  if (change._tag !== "Write") return [shared]
+  return [shared, { _tag: "Read", service: change.service, table: change.table, key: change.key }]
+}
 
 /** Finds the claims that conflict with a lock set, at a cost that follows its size and their number. */
 export class LockTable<C extends Claim> {
@@ -263,7 +272,11 @@ export class LockTable<C extends Claim> {
   }
 
   hasConflict(lockSet: LockSet): boolean {
-    return this.olderConflictOf({ lockSet, rank: { beganMs: Infinity, name: "" } }) !== undefined
+    return this.anyConflictOf(lockSet) !== undefined
+  }
+
+  anyConflictOf(lockSet: LockSet): C | undefined {
+    return this.olderConflictOf({ lockSet, rank: { beganMs: Infinity, name: "" } })
   }
 
   /** One older claim of another owner that conflicts with this one. Thousands may wait for a row, and it looks at few of them. */
