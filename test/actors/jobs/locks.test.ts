@@ -1,7 +1,9 @@
 /** A transaction holds up only the jobs that it has changed. */
 import { expect } from "@effect/vitest"
-import { Effect } from "effect"
+import { Effect, Fiber, Layer, Schema } from "effect"
+import { PersistedQueue } from "effect/persistence"
 import { Transaction } from "@synod/synod"
+import { PersistedQueueStore } from "@synod/synod/effect"
 import { hall, inbox, inCluster, Room, room, run, script, textsOf } from "../fixture.ts"
 import { probe, report, reporting, startProcess, untaken } from "./fixture.ts"
 
@@ -71,3 +73,18 @@ inCluster("a lane goes on if its first job ends while a transaction cancels the 
   yield* Effect.andThen(keptOpen(run(() => brief.job.cancel("cancelled"))), Effect.sleep("2 seconds"))
   expect(brief.events).toEqual(["begin short 1", "end short 1", "begin last 1", "end last 1"])
 }, { services: [room([brief.job]), inbox()] })
+
+const quick = probe(() => Effect.void)
+inCluster("jobs go on while a transaction offers to a queue, whose order stays as it was", function* () {
+  yield* Effect.gen(function* () {
+    const queue = yield* PersistedQueue.make({ name: "audit", schema: Schema.String })
+    const offer = (texts: string) => Effect.forEach(texts, (text) => queue.offer(text, { id: text }))
+    yield* offer("zy")
+    const open = yield* Effect.forkChild(keptOpen(offer("xw")))
+    const later = yield* Effect.delay(Effect.forkChild(Effect.delay(offer("vu"), "15 seconds")), 100)
+    yield* quick.enqueue(["free"])
+    expect(yield* Effect.delay(textsOf("ann"), 500)).toEqual(["free: done"])
+    yield* Effect.all([Fiber.join(open), Fiber.join(later)])
+    expect(yield* Effect.replicateEffect(queue.take(Effect.succeed), 6)).toEqual([..."zyxwvu"])
+  }).pipe(Effect.provide(Layer.provide(PersistedQueue.layer, PersistedQueueStore.layer())))
+}, { services: reporting(quick.job) })

@@ -15,7 +15,7 @@ export const Element = Schema.Struct({
   id: Schema.String,
   /** Whether the producer chose the id. Only then is the id remembered after completion. */
   isNamed: Schema.Boolean,
-  /** Rises with each offer. */
+  /** Rises with each offer to its queue. */
   order: Schema.Number,
   /** The date from which it may be taken, and so its place in the queue. Entries under rules 1 or older write none. */
   readyAtMs: Schema.optionalKey(Schema.Number),
@@ -71,7 +71,7 @@ export type Elements = typeof Elements.Type
 export const readyIn = (elements: Elements, queue: string): Iterable<Element> =>
   Table.range(elements, { index: "queue", prefix: [queue, "ready"] })
 
-const lastReadyIn = (elements: Elements, queue: string): Element | undefined =>
+export const lastReadyIn = (elements: Elements, queue: string): Element | undefined =>
   Option.getOrUndefined(Table.first(elements, { index: "queue", prefix: [queue, "ready"], reverse: true }))
 
 /** The element for which a ticket counts. */

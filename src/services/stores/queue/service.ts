@@ -23,6 +23,7 @@ import {
   giveBack,
   giveUp,
   heldWith,
+  lastReadyIn,
   lease,
   type Now,
   nowOf,
@@ -42,13 +43,25 @@ const counter = (name: string, description: string) => (queue: string) =>
 export const countFailure = counter("synod_queue_failures_total", "Attempts at a job that failed.")
 export const countLostLease = counter("synod_queue_lost_leases_total", "Jobs that were taken from a silent worker.")
 
+/**
+ * The order of a new element. If a transaction counted its offer, it would lock the whole service, into which the jobs of all actors
+ * look. So the count may be behind a queue. In a log of commands, where a call cannot `refuse`, each offer counts.
+ */
+const countOffer = (state: State, queue: string, call: ReplicatedService.Call): readonly [order: number, State] => {
+  if (call.refuse === undefined) return [state.offers, { ...state, offers: state.offers + 1 }]
+  const last = lastReadyIn(state.elements, queue)
+  const order = last === undefined ? state.offers : Math.max(state.offers, last.order + 1)
+  return [order, call.pendingCalls === undefined ? { ...state, offers: order + 1 } : state]
+}
+
 function* add(...[state, { delayMs, replacesEnded, ...offered }, call]: Parameters<Handler<"Add">>) {
   const known = find(state.elements, keyOf(offered.queue, offered.id))
   if (known !== undefined && !(replacesEnded && "atMs" in known.stage)) {
     return [state, known.stage._tag === "Completed", []] as const
   }
-  const element = enqueue(state.elements, { ...offered, order: state.offers, attempts: 0 }, delayMs, yield* nowOf(call))
-  const [next, , filled] = store({ ...state, offers: state.offers + 1 }, element)
+  const [order, counted] = countOffer(state, offered.queue, call)
+  const element = enqueue(state.elements, { ...offered, order, attempts: 0 }, delayMs, yield* nowOf(call))
+  const [next, , filled] = store(counted, element)
   return [next, false, filled] as const
 }
 
