@@ -78,6 +78,8 @@ export class Claimer {
   /** Each of these ends an attempt that only waits. */
   private readonly displaceable = new Set<() => void>()
   private wasTrial = false
+  /** Whether the next claim goes to the line that has waited longest, whatever attempts its actors have. */
+  private isNextInOrder = false
   /** When an outdated worker last found jobs ready. */
   private lookedMs = -Infinity
   private readonly feeds: Feeds
@@ -135,6 +137,7 @@ export class Claimer {
   private serve(line: Line, rivals: number) {
     return Effect.gen({ self: this }, function* () {
       this.lines = [...this.lines.filter((other) => other !== line), line]
+      this.isNextInOrder = !this.isNextInOrder
       this.wasTrial = this.untilTrialMs(line) === 0 && !(line.feed.demand.isReady && this.wasTrial)
       const claimed = this.wasTrial ? this.holdTrial(line) : this.claimReady(line, 1 + rivals)
       yield* Effect.catchCause(claimed, (cause) => {
@@ -164,7 +167,10 @@ export class Claimer {
     )
   }
 
-  /** The lines that are worth a claim. The one whose next actor has the fewest running attempts comes first. */
+  /**
+   * The lines that are worth a claim. The one whose next actor has the fewest running attempts comes first. But a crowd always has
+   * an actor without any, so that holds only for every other claim.
+   */
   private waitingLines(): ReadonlyArray<Line> {
     const isElsewhere = this.node !== null &&
       this.lines.some(({ feed: { demand } }) => demand.node !== null && demand.node !== this.node)
@@ -173,7 +179,7 @@ export class Claimer {
       const hasJobs = line.feed.demand.isReady || this.untilTrialMs(line) === 0
       return line.check?.isResting !== true && (hasRoom && hasJobs || this.untilOverdueMs(line) <= 0)
     })
-    return Arr.sortWith(waiting, ({ feed }) => feed.demand.leastRunning, Order.Number)
+    return this.isNextInOrder ? waiting : Arr.sortWith(waiting, ({ feed }) => feed.demand.leastRunning, Order.Number)
   }
 
   private untilTrialMs({ feed: { demand: { isPrime, suspectMs } } }: Line): number {

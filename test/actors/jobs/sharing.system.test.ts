@@ -52,6 +52,23 @@ inCluster("an actor does not wait for another type, just because its own type ha
   expect(ends(mixed.events, "quick")).toBe(1)
 }, { services: [...reporting(mixed.job), busyDesk] })
 
+const crowded = probe((text) => Effect.sleep(text === "long" ? "1 minute" : "1 second"), { concurrency: 4 })
+const lonelyDesk = Actor.implement(Desk, {
+  uses: [crowded.job],
+  handlers: { Add: ({ text }) => crowded.job.enqueue(text) },
+})
+inCluster("an actor with a running attempt does not wait for a crowd of another type", function* () {
+  const { Add } = (yield* Desk.client)()
+  const one = script(() => crowded.job.enqueue("crowd"))
+  yield* Add({ text: "long" })
+  yield* run(() =>
+    Effect.forEach(texts("room", 60), (name) => Room.send({ ...hall, name }).Run(one), { discard: true })
+  )
+  yield* Effect.delay(Add({ text: "second" }), 500)
+  yield* Effect.sleep("3 seconds")
+  expect(ends(crowded.events, "second")).toBe(1)
+}, { services: [...reporting(crowded.job), lonelyDesk] })
+
 const costly = script((me) => Effect.map(me.state, ({ topic }) => (busyFor(100), topic)))
 const follow = (name: string) =>
   Effect.all([
