@@ -11,7 +11,7 @@
 import { Cause, Context, Exit, Predicate, Record, Result, Schema, SchemaAST } from "effect"
 import { memoize } from "effect/Function"
 import { messageOf } from "../internal/messageOf.ts"
-import { schemaForJson, schemaForValue } from "../replicated/machine/callers/borrowed.ts"
+import { schemaForJson, schemaForValue, schemaOfService } from "../replicated/machine/callers/borrowed.ts"
 import { markedBy, markOf, type Values } from "../replicated/machine/Provided.ts"
 import type { ProvidedByKey } from "../replicated/machine/Service.ts"
 import * as SchemaCodec from "../runtime/SchemaCodec.ts"
@@ -182,8 +182,17 @@ export const encode = (schemas: ProvidedByKey, context: Context.Context<never>):
   return values.length === 0 ? undefined : JSON.stringify(Object.fromEntries(values))
 }
 
-/** The services for a handler, or an error message. */
-export const decode = (schemas: ProvidedByKey, text: string): Context.Context<never> | string => {
+/** The Schema by which a receiver gets a caller. Its own applies if the sender's has left out a field that it requires. */
+const schemaFor = (receiver: string, declared: AnySchema, json: Schema.Json): AnySchema => {
+  const schema = schemaForJson(declared, json)
+  const own = schemaOfService(declared, receiver)
+  if (own === undefined || own === schema || !resembles(own, json)) return schema
+  const decoded = codecOf(schema).decode(json)
+  return Exit.isSuccess(decoded) && !codecOf(own).admits(decoded.value) ? own : schema
+}
+
+/** The services for a handler of the type `receiver`, or an error message. */
+export const decode = (schemas: ProvidedByKey, text: string, receiver: string): Context.Context<never> | string => {
   const services = new Map<string, unknown>(undefinedIn(schemas, text).map((key) => [key, undefined]))
   const unknown = new Map<string, Schema.Json>()
   for (const [stored, json] of parse(text)) {
@@ -194,7 +203,7 @@ export const decode = (schemas: ProvidedByKey, text: string): Context.Context<ne
       unknown.set(key, json)
       continue
     }
-    const schema = schemaForJson(declared, json)
+    const schema = schemaFor(receiver, declared, json)
     const decoded = codecOf(schema).decode(json)
     const value = Exit.isSuccess(decoded) ? decoded.value : incomplete(schema, json, key) ?? opaque(schema, json, key)
     if (Exit.isFailure(decoded) && value === undefined) return mismatch(key, decoded.cause)
@@ -212,6 +221,7 @@ const unlisted = (key: string): string =>
 export const faultIn = (
   schemas: ProvidedByKey,
   text: string,
+  receiver: string,
   mayNeed: (key: string) => boolean = () => false,
 ): string | undefined => {
   const all = parse(text).filter(([key]) => schemas.has(keyIn(key)) || (key === keyIn(key) && !markedBy(key)))
@@ -223,7 +233,7 @@ export const faultIn = (
       return `its stored caller has "${key}", and this version provides "${added}" instead; keep "${key}" in "provided"`
     }
     if (schema === undefined && mayNeed(key)) return unlisted(key)
-    const decoded = schema && codecOf(schemaForJson(schema, json)).decode(json)
+    const decoded = schema && codecOf(schemaFor(receiver, schema, json)).decode(json)
     if (decoded !== undefined && Exit.isFailure(decoded)) return mismatch(key, decoded.cause)
   }
   return undefined

@@ -175,8 +175,9 @@ export class Type {
   }
 
   /** The services of a stored caller, or an error message. */
-  decodeCaller(json: string, call: Call): Context.Context<never> | string {
-    return isReplayed(call) ? this.provided.decode(JSON.parse(json)) : StoredCallers.decode(schemasOf(call), json)
+  decodeCaller(json: string, receiver: string, call: Call): Context.Context<never> | string {
+    if (isReplayed(call)) return this.provided.decode(JSON.parse(json))
+    return StoredCallers.decode(schemasOf(call), json, receiver)
   }
 }
 

@@ -35,7 +35,7 @@ function* backOff(state: State, entry: Outbox.Entry, error: string, now: Now): P
 
 const handle = (type: Type, entry: Outbox.Entry, room: Room, call: Call): Effect.Effect<Wire.Exit> =>
   Effect.suspend(() => {
-    const provided = entry.provided === undefined ? undefined : type.decodeCaller(entry.provided, call)
+    const provided = entry.provided === undefined ? undefined : type.decodeCaller(entry.provided, entry.service, call)
     if (typeof provided === "string") return Effect.die(new Error(provided))
     const called = dispatch(entry.service, entry.procedure, JSON.parse(entry.payload))
     const delivered = Effect.provideService(called, Current, { _tag: "Delivery", room })

@@ -60,7 +60,7 @@ export const faultOf = ({ actors, jobs }: Receivers, entry: Entry): string | und
 const faultOfCaller = ({ actors, mayNeed }: Receivers, schemas: ProvidedByKey, entry: Entry): string | undefined => {
   const { isAwaited, procedure, provided, service } = entry
   if (provided !== undefined) {
-    const fault = isAwaited === false ? undefined : StoredCallers.faultIn(schemas, provided, mayNeed)
+    const fault = isAwaited === false ? undefined : StoredCallers.faultIn(schemas, provided, service, mayNeed)
     return fault && `${fault}. That may show only later in its chain, at the first handler that needs the caller`
   }
   const rpc = isJob(entry) ? undefined : actors.get(service)?.get(procedure)

@@ -123,7 +123,7 @@ inCluster("a call, a message and a timer get a caller that is undefined", functi
 const passedOn = (text: string, ...versions: Array<Record<string, Schema.Codec<unknown, unknown>>>) =>
   versions.reduce((stored, version) => {
     const schemas = new Map(Object.entries(version))
-    return StoredCallers.encode(schemas, StoredCallers.decode(schemas, stored) as Context.Context<never>)!
+    return StoredCallers.encode(schemas, StoredCallers.decode(schemas, stored, "Own") as Context.Context<never>)!
   }, text)
 
 it("an older version passes on the fields and the services that it does not know", () => {
@@ -149,7 +149,7 @@ it("an older version passes on the fields that it does not know within a JSON st
 
 const callerIn = (schema: Schema.Codec<unknown, unknown>, stored: string) =>
   Context.getUnsafe(
-    StoredCallers.decode(new Map([["Caller", schema]]), stored) as Context.Context<never>,
+    StoredCallers.decode(new Map([["Caller", schema]]), stored, "Own") as Context.Context<never>,
     Context.Service<User>("Caller"),
   )
 
@@ -172,14 +172,14 @@ it.each<[string, Schema.Codec<unknown, unknown>, unknown]>([
 })
 
 it("a caller that has become a plain value is refused, since a comparison with it would not throw", () => {
-  expect(StoredCallers.decode(new Map([["Caller", Schema.String]]), '{"Caller":{"name":"ann"}}'))
+  expect(StoredCallers.decode(new Map([["Caller", Schema.String]]), '{"Caller":{"name":"ann"}}', "Own"))
     .toContain("does not match the Schema")
 })
 
 it("a service that a version has only passed on does not look renamed when another is added", () => {
   const stored = passedOn('{"Caller":{"name":"ann"},"Tenant":"acme"}', { Caller: Named })
   const schemas = new Map<string, Schema.Codec<unknown, unknown>>([["Caller", Named], ["Region", Schema.String]])
-  expect(StoredCallers.faultIn(schemas, stored)).toBeUndefined()
+  expect(StoredCallers.faultIn(schemas, stored, "Own")).toBeUndefined()
 })
 
 it("a class with a new field in an inner struct keeps its methods, and its other fields", () => {
@@ -188,7 +188,7 @@ it("a class with a new field in an inner struct keeps its methods, and its other
       return `hello ${this.user.name}`
     }
   }
-  const context = StoredCallers.decode(new Map([["Member", Member]]), '{"Member":{"user":{"name":"ann"}}}')
+  const context = StoredCallers.decode(new Map([["Member", Member]]), '{"Member":{"user":{"name":"ann"}}}', "Own")
   const member = Context.getUnsafe(context as Context.Context<never>, Context.Service<Member>("Member"))
   expect(member.greeting).toBe("hello ann")
   expect(() => member.user.role).toThrow("Member.user.role")
@@ -246,7 +246,7 @@ it("a caller keeps its old fields when a new one lies within a union, an optiona
     Schema.Union([Schema.TaggedStruct("Admin", { main: Org, all: Schema.Array(Org) }), User]),
   )
   const stored = '{"Who":{"_tag":"User","main":{"name":"a"},"all":[{"name":"b"},{"name":"c","plan":"free"}]}}'
-  const context = StoredCallers.decode(new Map([["Who", schema]]), stored)
+  const context = StoredCallers.decode(new Map([["Who", schema]]), stored, "Own")
   if (typeof context === "string") return expect.fail(context)
   const { _tag, all, main } = Context.getUnsafe(context, Context.Service<typeof User.Type>("Who"))
   expect([_tag, main?.name, all[0]?.name, all[1]?.plan]).toEqual(["User", "a", "b", "free"])
@@ -279,8 +279,8 @@ inCluster("a type that lists fewer fields of the caller passes all on, in messag
 }, { services: [shop, audit, inbox()] })
 
 it("a type's own Schema still finds a missing field if a related one asks for less", () => {
-  const schemas = withBorrowed(new Map([["Caller", WithRole]]), [new Map([["Caller", Named]])])
-  expect(StoredCallers.faultIn(schemas, '{"Caller":{"name":"ann"}}')).toContain("role")
+  const schemas = withBorrowed(new Map([["Caller", WithRole]]), new Map([["Other", new Map([["Caller", Named]])]]))
+  expect(StoredCallers.faultIn(schemas, '{"Caller":{"name":"ann"}}', "Own")).toContain("role")
 })
 
 it("preflight fails a version that keeps its middleware, but no longer lists the stored caller, and notes a new service", () => {

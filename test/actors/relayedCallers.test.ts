@@ -4,6 +4,7 @@ import { Context, Effect, Layer, Schema } from "effect"
 import { Rpc, RpcGroup, RpcMiddleware } from "effect/rpc"
 import { Actor } from "@synod/synod"
 import { TestCluster } from "@synod/synod/testing"
+import * as Admin from "../../src/actors/admin.ts"
 
 class Caller extends Context.Service<Caller, object>()("Caller") {}
 class Auth extends RpcMiddleware.Service<Auth, { provides: Caller }>()("Auth") {}
@@ -36,3 +37,26 @@ it.effect("each timer gets its whole caller", () =>
     yield* Effect.sleep("1 second")
     expect(seen).toEqual(callers)
   }).pipe(Effect.provide(TestCluster.layer({ services: [...fronts.map(({ server }) => server), hub] }))))
+
+const Book = Actor.make("Book", { rpcs: RpcGroup.make(Rpc.make("Post")) })
+const book = Actor.implement(Book, {
+  provided: { Caller: Schema.Struct({ name: Schema.String, tenant: Schema.String }) },
+  handlers: {
+    Post: () => Effect.map(Effect.context<never>(), (all) => void ({ ...Context.getUnsafe(all, Caller) })),
+  },
+})
+
+const Narrow = Actor.make("Narrow", { rpcs: RpcGroup.make(Rpc.make("Go")).middleware(Auth) })
+const narrow = Actor.implement(Narrow, {
+  uses: [Book],
+  provided: { Caller: Schema.Struct({ name: Schema.String }) },
+  handlers: { Go: () => Book.send().Post() },
+}).provide(Layer.succeed(Auth, (call) => Effect.provideService(call, Caller, callers.Team)))
+
+it.effect("a handler is stuck if it reads a field that its own type requires, and its sender's has left out", () =>
+  Effect.gen(function* () {
+    yield* (yield* Narrow.client)().Go()
+    const { _messages } = yield* Admin.contractOf("Narrow").client
+    const { rows } = yield* Effect.delay(_messages({ limit: 10, onlyFaulty: true }), 100)
+    expect(rows.map(({ fault }) => fault?.error)).toEqual([expect.stringContaining("it has read Caller.tenant")])
+  }).pipe(Effect.provide(TestCluster.layer({ services: [narrow, book] }))))

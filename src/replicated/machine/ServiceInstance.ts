@@ -98,9 +98,10 @@ export class ServiceInstance {
     this.surroundings = surroundings
     this.onResults = commit
     this.isLocked = (table, key) => isLocked(service.name, table, key)
-    this.providedSchemas = once(() =>
-      withBorrowed(service.provided.schemas, relatedTo(this).map((other) => other.service.provided.schemas))
-    )
+    this.providedSchemas = once(() => {
+      const related = relatedTo(this).map(({ service: { name, provided } }) => [name, provided.schemas] as const)
+      return withBorrowed(service.provided.schemas, new Map(related))
+    })
     this.topicFinder = makeTopicFinder(service, surroundings.onDefect)
     this.dueWork = new DueWork(service, {
       state: () => this.state,

@@ -13,6 +13,8 @@ interface Choice {
   readonly members: Arr.NonEmptyReadonlyArray<AnySchema>
   /** Whether the first member is the service's own. */
   readonly hasOwn: boolean
+  /** The member that a related service has declared. */
+  readonly ofService: (name: string) => AnySchema | undefined
 }
 
 const choices = new WeakMap<AnySchema, Choice>()
@@ -24,15 +26,21 @@ const oneOf = (choice: Choice): AnySchema => {
   return union
 }
 
-/** The Schemas of a service, given those of related ones, the nearest first. */
-export const withBorrowed = (own: ProvidedByKey, related: ReadonlyArray<ProvidedByKey>): ProvidedByKey => {
+/** The Schemas of a service, given those of related ones by their names, the nearest first. */
+export const withBorrowed = (own: ProvidedByKey, related: ReadonlyMap<string, ProvidedByKey>): ProvidedByKey => {
   const found = new Map<string, Choice["members"]>()
-  for (const [key, schema] of [own, ...related].toReversed().flatMap((schemas) => [...schemas])) {
+  for (const [key, schema] of [own, ...related.values()].toReversed().flatMap((schemas) => [...schemas])) {
     const others = found.get(key)
     found.set(key, others === undefined ? [schema] : [schema, ...others.filter((other) => other !== schema)])
   }
-  return new Map(found.entries().map(([key, members]) => [key, oneOf({ members, hasOwn: own.has(key) })]))
+  const schemaOf = (key: string, members: Choice["members"]) =>
+    oneOf({ members, hasOwn: own.has(key), ofService: (name) => related.get(name)?.get(key) })
+  return new Map(found.entries().map(([key, members]) => [key, schemaOf(key, members)]))
 }
+
+/** The Schema that a related service has declared, if there is a choice. */
+export const schemaOfService = (schema: AnySchema, name: string): AnySchema | undefined =>
+  choices.get(schema)?.ofService(name)
 
 type Parser = (schema: AnySchema) => (input: unknown, options: SchemaAST.ParseOptions) => Exit.Exit<unknown, unknown>
 
