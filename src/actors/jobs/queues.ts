@@ -143,11 +143,15 @@ export const handlersOf = (type: Type): Handlers<Procedures, State, never> => ({
     const outbox = yield* cancel(type, state.system.outbox, entry, ending, yield* nowOf(call))
     return [withSystem(state, { outbox }), undefined]
   },
-  *_queuePurge(state, { olderThanMs, ...filter }, call) {
+  *_queuePurge(state, { beforeMs, olderThanMs, ...filter }, call) {
     const now = yield* nowOf(call)
-    const selected = select(type, state, { ...filter, latestMs: latestMsOf(olderThanMs, now.dateMs) }, call)
+    const mayBeNew = beforeMs !== undefined && (filter.state === "ready" || filter.state === "running")
+    const oldMs = latestMsOf(olderThanMs, now.dateMs)
+    const latestMs = mayBeNew ? Math.min(beforeMs - 1, oldMs ?? Infinity) : oldMs
+    const selected = select(type, state, { ...filter, latestMs }, call)
     const entries = selected.filter((entry) => !isDiscarded(entry)).take(maxJobsPerCall).toArray()
     const outbox = entries.reduce((outbox, entry) => discard(outbox, entry, now), state.system.outbox)
-    return [withSystem(state, { outbox }), { purged: entries.length, hasMore: entries.length === maxJobsPerCall }]
+    const hasMore = entries.length === maxJobsPerCall
+    return [withSystem(state, { outbox }), { purged: entries.length, hasMore, beforeMs: beforeMs ?? now.dateMs }]
   },
 })

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Array as Arr, Effect, type Stdio } from "effect"
+import { Array as Arr, Effect, type Stdio, Struct } from "effect"
 import { counted } from "../../internal/counted.ts"
 import type { Cursor } from "../../model/Table.ts"
 import type { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
@@ -30,6 +30,14 @@ export interface Filter<State> {
 export interface PurgeFilter<State> extends Filter<State> {
   readonly state: State
   readonly olderThanMs?: number
+  readonly beforeMs?: number
+}
+
+/** What one call has deleted. The next call gets its `beforeMs`, if it has one. */
+interface Portion {
+  readonly purged: number
+  readonly hasMore: boolean
+  readonly beforeMs?: number
 }
 
 /** The work of one name in one state. `ageMs` is that of the oldest. */
@@ -68,7 +76,7 @@ export interface Store<State extends string> {
   readonly retry: (name: string, id: string) => StoreCall<void>
   readonly cancel: (name: string, id: string, isForced: boolean) => StoreCall<void>
   /** Deletes a portion. */
-  readonly purge: (filter: PurgeFilter<State>) => StoreCall<{ readonly purged: number; readonly hasMore: boolean }>
+  readonly purge: (filter: PurgeFilter<State>) => StoreCall<Portion>
 }
 
 const talliesOf = Effect.fnUntraced(
@@ -152,11 +160,11 @@ export const purgeAll = Effect.fnUntraced(function* <State extends string>(
     ]),
   )
   if (!isAgreed) return yield* failure(`nothing was deleted: add --yes to delete ${counted(total, kind.piece)}`)
-  let purged = 0
-  for (let hasMore = true; hasMore;) {
-    const portion = yield* store.purge(filter)
+  let portion = yield* store.purge(filter)
+  let { purged } = portion
+  while (portion.hasMore) {
+    portion = yield* store.purge({ ...filter, ...Struct.pick(portion, ["beforeMs"]) })
     purged += portion.purged
-    hasMore = portion.hasMore
   }
   yield* print({ purged }, `${counted(purged, kind.piece)} deleted`)
 })

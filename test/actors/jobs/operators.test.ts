@@ -79,3 +79,11 @@ inCluster("a result that is too large ends its job once, and names the limit", f
   expect(large.events).toEqual(["begin large 1", "end large 1", "begin next 1", "end next 1"])
   expect(yield* entries).toMatchObject([{ fault: { error: expect.stringContaining("above the limit of 1 MiB") } }])
 }, { services: [room([large.job]), inbox()] })
+
+const ordered = probe(() => Effect.void)
+inCluster("a purge in several calls spares the jobs that it has made ready", function* () {
+  for (let orderBy = 0; orderBy < 300; orderBy++) yield* ordered.enqueue(["first", "second"], { orderBy })
+  const first = yield* Effect.delay(All.purge({ queue, state: "ready" }), 100)
+  const second = yield* Effect.delay(All.purge({ queue, state: "ready", beforeMs: first.beforeMs! }), 100)
+  expect([first.hasMore, first.purged + second.purged, second.hasMore]).toEqual([true, 300, false])
+}, { services: [room([untaken(ordered.job)]), inbox()] })

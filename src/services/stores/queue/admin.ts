@@ -76,6 +76,8 @@ export const jobOf = (element: Element, now: Now): Job => ({
 
 const failsByState = { payload: Named.fields, error: Schema.Union([JobNotFound, WrongJobState]) }
 
+export const Purge = purgeRpc({ queue: Filter.fields.queue, state: JobState })
+
 /** The procedures for operators. If an answer has a `next`, pass it as `after` to get more. */
 export const Procedures = RpcGroup.make(
   countRpc(Filter.fields, Tally),
@@ -94,7 +96,7 @@ export const Procedures = RpcGroup.make(
   Rpc.make("Retry", failsByState),
   /** Makes a job fail. A worker that runs it is not interrupted, but its outcome no longer counts. */
   Rpc.make("Cancel", failsByState),
-  purgeRpc({ queue: Filter.fields.queue, state: JobState }),
+  Purge,
 )
 export type Procedures = RpcGroup.Rpcs<typeof Procedures>
 

@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { Array as Arr, Effect, Result, Schema } from "effect"
+import { Array as Arr, Effect, Result, Schema, Struct } from "effect"
 import type * as Rpc from "effect/rpc/Rpc"
 import { Cursor } from "../../../model/Table.ts"
 import { directory } from "../../../replicated/client/partitions/each.ts"
@@ -22,8 +22,9 @@ type Client = TypedClient<Procedures>
 type Asked<Tag> = Rpc.Payload<Extract<Procedures, { readonly _tag: Tag }>>
 
 /** A service that keeps jobs. */
-interface Keeper extends Client {
+interface Keeper extends Omit<Client, "Purge"> {
   readonly name: string
+  readonly Purge: TypedClient<OfActors.Procedures>["_queuePurge"]
 }
 
 const actorNamed = (name: string): Effect.Effect<Keeper, never, ReplicatedClient> =>
@@ -130,10 +131,17 @@ export const show = (named: Named) => Effect.flatMap(keeperOf(named), ({ Show })
 export const retry = (named: Named) => Effect.flatMap(keeperOf(named), ({ Retry }) => Retry(named))
 export const cancel = (named: Named) => Effect.flatMap(keeperOf(named), ({ Cancel }) => Cancel(named))
 
-export const purge = Effect.fnUntraced(function* (asked: Asked<"Purge">) {
-  const own = yield* (yield* Queues.client).Purge(asked)
-  const portions = [own, ...yield* Effect.forEach(yield* actorsFor(asked.queue), ({ Purge }) => Purge(asked))]
-  return { purged: portions.reduce((sum, { purged }) => sum + purged, 0), hasMore: portions.some((it) => it.hasMore) }
+/** Deletes a portion. Pass on the `beforeMs` of its answer, to spare the jobs that this has made ready. */
+export const purge = Effect.fnUntraced(function* (asked: Asked<"Purge"> & { readonly beforeMs?: number }) {
+  const own = yield* (yield* Queues.client).Purge(Struct.omit(asked, ["beforeMs"]))
+  const ofActors = yield* Effect.forEach(yield* actorsFor(asked.queue), ({ Purge }) => Purge(asked))
+  const [first] = ofActors
+  const portions = [own, ...ofActors]
+  return {
+    purged: portions.reduce((sum, { purged }) => sum + purged, 0),
+    hasMore: portions.some(({ hasMore }) => hasMore),
+    ...first && { beforeMs: first.beforeMs },
+  }
 })
 
 /** The service of queues that programs use is that of the first partition. */
@@ -163,7 +171,7 @@ export const client: Effect.Effect<Client, never, ReplicatedClient> = Effect.gen
     Show: method(queues.Show, show),
     Retry: method(queues.Retry, retry),
     Cancel: method(queues.Cancel, cancel),
-    Purge: method(queues.Purge, purge),
+    Purge: method(queues.Purge, (asked) => Effect.map(purge(asked), Struct.omit(["beforeMs"]))),
   }
   // Each has the answers and the errors of its procedure.
   return methods as Client

@@ -4,8 +4,11 @@
  *
  * @module
  */
+import { Schema } from "effect"
+import * as Rpc from "effect/rpc/Rpc"
 import type * as RpcGroup from "effect/rpc/RpcGroup"
 import { NeedsToken, NonTransactional } from "../../../replicated/machine/annotations.ts"
+import { Purged } from "../admin.ts"
 import * as Admin from "./admin.ts"
 
 const prefix = "job/"
@@ -16,8 +19,16 @@ export const queueOf = (job: string): string => prefix + job
 /** Whether actors may keep jobs of a queue. */
 export const mayBeOfActors = (queue: string): boolean => queue.startsWith(prefix)
 
-export const Procedures = Admin.Procedures.prefix("_queue").annotateRpcs(NeedsToken, true).annotateRpcs(
-  NonTransactional,
-  true,
-)
+/**
+ * Deleting a job makes the next one of its order ready. So a purge in several calls passes on the `beforeMs` of its first answer,
+ * and spares the jobs that have become ready or running since that date.
+ */
+const Purge = Rpc.make("Purge", {
+  payload: { ...Admin.Purge.payloadSchema.fields, beforeMs: Schema.optionalKey(Schema.Finite) },
+  success: Schema.Struct({ ...Purged.fields, beforeMs: Schema.Finite }),
+})
+
+export const Procedures = Admin.Procedures.omit("Purge").add(Purge).prefix("_queue")
+  .annotateRpcs(NeedsToken, true)
+  .annotateRpcs(NonTransactional, true)
 export type Procedures = RpcGroup.Rpcs<typeof Procedures>
