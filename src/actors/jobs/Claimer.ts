@@ -267,6 +267,8 @@ export class Claimer {
         ? 0
         : answer.demand.running - ended.length + (yield* this.runningIn(others)) - concurrency
       const [kept, returned] = Arr.splitAt(answer.jobs, Math.max(0, answer.jobs.length - Math.max(0, excess)))
+      // A search that has passed many locked jobs goes on soon.
+      if (answer.after !== line.standing.after) line.restMs = minRestMs
       line.standing = { after: answer.after, ...answer.origins && { origins: answer.origins } }
       feed.demand = line.ends.reduce(afterEnd, answer.demand)
       this.beginCheck(line, feed.heard, answer.jobs.length === 0 && line.ends.length === 0)

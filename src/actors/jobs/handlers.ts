@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Iterable, Option } from "effect"
+import { Clock, Iterable, Option } from "effect"
 import * as Table from "../../model/Table.ts"
 import type { Call, Handlers, Program } from "../../replicated/ReplicatedService.ts"
 import { freshId } from "../../services/Leases.ts"
@@ -16,16 +16,35 @@ import { type State, type System, type Type, withSystem } from "../Type.ts"
 import * as Legacy from "./legacy.ts"
 import * as Lifecycle from "./lifecycle.ts"
 import { fullClaimLength, maxInlineLength, maxJobsPerCall, pieceLength } from "./limits.ts"
-import type { Claim, Claimed, Held, Procedures } from "./procedures.ts"
+import type { Claim, Claimed, Demand, Held, Procedures } from "./procedures.ts"
 import { ageAbove, leaseOf } from "./Progress.ts"
-import { demandOf, inLine, lineOfSuspects, nextIn, type Standing } from "./turns.ts"
+import {
+  afterSearch,
+  demandOf,
+  hasLeases,
+  inLine,
+  type IsExpired,
+  lineOfSuspects,
+  nextIn,
+  type Standing,
+} from "./turns.ts"
 
 type Outbox = Outbox.Outbox
 
 const partitionOf = ({ partition }: Call): number => partition?.number ?? 0
 
-const isFreeIn = ({ isLocked }: Call) => (job: Outbox.Job): boolean =>
+const isFreeIn = ({ isLocked }: Call) => (job: Outbox.Entry): boolean =>
   isLocked?.("state.system.outbox", Outbox.keyOf(job)) !== true
+
+/** `undefined` while no job is locked. */
+const expiryIn = (call: Call, nowMs: number): IsExpired | undefined =>
+  call.hasLocks?.() === true ? (job) => job.dueMs !== null && job.dueMs <= nowMs && !isFreeIn(call)(job) : undefined
+
+/** It needs the time only while there are leases. So the live query of an idle worker runs again only when a job changes. */
+function* demandIn(outbox: Outbox, job: string, call: Call): Program<Demand> {
+  const isExpired = hasLeases(outbox, job) ? expiryIn(call, yield* Clock.currentTimeMillis) : undefined
+  return demandOf(outbox, job, partitionOf(call), isExpired)
+}
 
 /** Handles a job that is due. */
 export function* onDue(type: Type, system: System, job: Outbox.Job, call: Call): Program<Outbox> {
@@ -53,11 +72,20 @@ const endPauses = (before: Outbox, job: string, call: Call, { dateMs, nowMs }: N
 }
 
 /** How many jobs a claim may take. Only one node runs them at a time, so a bad one cannot take down a majority at once. */
-const roomFor = (outbox: Outbox, { concurrency, count, ended = [], job, node }: Claim, call: Call): number => {
-  const demand = demandOf(outbox, job, partitionOf(call))
+const roomFor = (
+  outbox: Outbox,
+  { concurrency, count, ended = [], job, node }: Claim,
+  call: Call,
+  { nowMs }: Now,
+): number => {
+  const isExpired = expiryIn(call, nowMs)
+  const demand = demandOf(outbox, job, partitionOf(call), isExpired)
   const isElsewhere = node !== null && demand.node !== null && demand.node !== node
   const isLeased = ({ entry, ticket }: Held) =>
-    Option.exists(Table.get(Table.unlocked(outbox), entry), ({ progress }) => leaseOf(progress)?.ticket === ticket)
+    Option.exists(
+      Table.get(Table.unlocked(outbox), entry),
+      (one) => leaseOf(one.progress)?.ticket === ticket && isExpired?.(one) !== true,
+    )
   return isElsewhere ? 0 : Math.min(count, concurrency - demand.running + ended.filter(isLeased).length)
 }
 
@@ -100,10 +128,11 @@ function* passOver(type: Type, outbox: Outbox, job: Lifecycle.Begun, call: Call)
 }
 
 function* claim(type: Type, before: Outbox, asked: Claim, call: Call) {
-  let outbox = endPauses(before, asked.job, call, yield* nowOf(call))
+  const now = yield* nowOf(call)
+  let outbox = endPauses(before, asked.job, call, now)
   let standing: Standing = asked
   let length = 0
-  const room = roomFor(outbox, asked, call)
+  const room = roomFor(outbox, asked, call, now)
   const locked = new Set(asked.ended?.map(({ entry: [actor] }) => actor))
   const isSkipped = ({ progress }: Lifecycle.Begun) => asked.skipsLost === true && progress.isLost === true
   const isFree = (job: Lifecycle.Begun) => !locked.has(job.actor) && !isSkipped(job) && isFreeIn(call)(job)
@@ -111,7 +140,10 @@ function* claim(type: Type, before: Outbox, asked: Claim, call: Call) {
   const jobs: Array<Claimed> = []
   for (let turns = 0; turns < maxJobsPerCall && jobs.length < room; turns++) {
     const next = nextIn(outbox, asked.job, line, standing, isFree)
-    if (next === undefined) break
+    if (next === undefined) {
+      standing = { ...standing, after: afterSearch(outbox, asked.job, line, standing.after) ?? standing.after }
+      break
+    }
     const [job, afterwards] = next
     if (length > 0 && length + job.payload.length > fullClaimLength) break
     standing = afterwards
@@ -150,18 +182,23 @@ export const handlersOf = (type: Type): Handlers<Procedures, State, never> => {
   }
   return {
     *_demand(state, { job }, call) {
-      return [state, demandOf(state.system.outbox, job, partitionOf(call))]
+      return [state, yield* demandIn(state.system.outbox, job, call)]
     },
     *_claim(state, asked, call) {
       const { outbox, ...claimed } = yield* claim(type, state.system.outbox, asked, call)
-      return [withSystem(state, { outbox }), { ...claimed, demand: demandOf(outbox, asked.job, partitionOf(call)) }]
+      return [withSystem(state, { outbox }), { ...claimed, demand: yield* demandIn(outbox, asked.job, call) }]
     },
     *_payload(state, { from, ...held }, call) {
       const leased = leasedAt(state, held, call)
       return [state, leased?.mayGoOn === true ? leased.job.payload.slice(from, from + pieceLength) : null]
     },
     *_holds(state, held, call) {
-      return [state, leasedAt(state, held, call)?.mayGoOn === true]
+      const leased = leasedAt(state, held, call)
+      if (leased?.mayGoOn !== true) return [state, false]
+      return [
+        state,
+        isFreeIn(call)(leased.job) || expiryIn(call, yield* Clock.currentTimeMillis)?.(leased.job) !== true,
+      ]
     },
     *_renew(state, { isAlone, ...held }, call) {
       const leased = leasedAt(state, held, call)

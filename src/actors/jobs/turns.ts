@@ -116,15 +116,35 @@ export const nextIn = (
   return next && [next, { after: next.actor, origins: { after: origins?.after ?? "", isNext: beganElsewhere(next) } }]
 }
 
+/** Where to go on after a search in vain, if that has not come round. Transactions may have locked the jobs of many actors. */
+export const afterSearch = (outbox: Outbox, job: string, line: Line, after: string): string | undefined =>
+  round((after) => firstIn(outbox, job, line, after), ({ actor }) => actor, after)
+    .drop(maxJobsPerCall - 1).next().value?.actor
+
 /** Prime suspects go before the others. */
 export const lineOfSuspects = (outbox: Outbox, job: string): Line =>
   firstIn(outbox, job, "prime") === undefined ? "suspect" : "prime"
 
-/** It needs no time, so a live query of it runs again only when a job changes. */
-export const demandOf = (observed: Outbox, job: string, partition: number): Demand => {
+/** Whether a lease has run out, and is only still there because a transaction has locked its job. It takes no place. */
+export type IsExpired = (job: Entry) => boolean
+
+/** How many leases take a place, and the latest of them. */
+const leasesIn = (outbox: Outbox, job: string, isExpired: IsExpired | undefined) => {
+  const range = { index: "jobStates", prefix: [queueOf(job), "running"], reverse: true } as const
+  const count = Table.count(outbox, { index, prefix: [job, "running"] })
+  if (isExpired === undefined) return { count, latest: begunIn(Table.first(outbox, range)) }
+  const all = Array.from(Table.range(outbox, range))
+  return { count: count - all.filter(isExpired).length, latest: all.find((one) => !isExpired(one)) }
+}
+
+/** Whether any attempt at a job has a lease. */
+export const hasLeases = (outbox: Outbox, job: string): boolean => firstIn(outbox, job, "running") !== undefined
+
+/** Without `isExpired`, no lease is. */
+export const demandOf = (observed: Outbox, job: string, partition: number, isExpired?: IsExpired): Demand => {
   const outbox = searched(observed)
-  const latest = Table.first(outbox, { index: "jobStates", prefix: [queueOf(job), "running"], reverse: true })
-  const lease = leaseOf(begunIn(latest)?.progress)
+  const leases = leasesIn(outbox, job, isExpired)
+  const lease = leaseOf(leases.latest?.progress)
   const lost = begunIn(Table.first(outbox, { index: "jobLosses", prefix: [job], reverse: true }))
   const suspects = lineOfSuspects(outbox, job)
   const next = nextOfActors(outbox, job, "ready", "", () => true)
@@ -133,7 +153,7 @@ export const demandOf = (observed: Outbox, job: string, partition: number): Dema
     leastRunning: next === undefined ? 0 : runningOf(outbox, job, next),
     suspectMs: firstIn(outbox, job, suspects)?.progress.aloneMs ?? null,
     isPrime: suspects === "prime",
-    running: Table.count(outbox, { index, prefix: [job, "running"] }),
+    running: leases.count,
     node: lease?.partition === partition ? lease.node : null,
     losses: lost === undefined ? 0 : lost.progress.losses,
     pausedUntilMs: firstIn(outbox, job, "paused")?.progress.sinceMs ?? null,

@@ -66,6 +66,7 @@ export abstract class MachineState implements Timestamp {
       commit: (results) => this.commit(results),
       relatedTo: (service) => [...this.inner.reachOf(service), ...this.inner.callersOf(service)],
       isLocked: (service, table, key) => this.transactions.locks.hasRow(service, table, key),
+      hasLocks: (service) => this.transactions.locks.concerns(service),
     }
     this.surroundings = surroundings
     this.context = new EntryContext(surroundings.telemetry, () => surroundings.obstacles.met !== undefined)

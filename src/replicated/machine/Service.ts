@@ -66,6 +66,8 @@ export interface Call {
    * row can search with `Table.unlocked`, and pass over those, as with SQL's SKIP LOCKED.
    */
   readonly isLocked?: ((table: string, key: Key) => boolean) | undefined
+  /** Whether any row of the service may be locked. */
+  readonly hasLocks?: (() => boolean) | undefined
   /** Finds the Schemas that a handler needs to store its caller for a later call. */
   readonly providedSchemas?: (() => ProvidedByKey) | undefined
   /** The longest that a handler has lately held up the cluster, which a lease should outlast. Only a leader knows it. */

@@ -62,6 +62,7 @@ export interface Machine {
   /** The other services that its handlers can reach, and then those that can reach it. */
   readonly relatedTo: (service: ServiceInstance) => ReadonlyArray<ServiceInstance>
   readonly isLocked: (service: string, table: string, key: Key) => boolean
+  readonly hasLocks: (service: string) => boolean
 }
 
 const isReading = "it is read-only, and returned another state or changes; return the state that it was given"
@@ -84,6 +85,7 @@ export class ServiceInstance {
   private readonly surroundings: Surroundings
   private readonly onResults: (results: ReadonlyArray<ServiceResult>) => void
   private readonly isLocked: Call["isLocked"]
+  private readonly hasLocks: Call["hasLocks"]
   private readonly slowState = new SlowStateDetector()
   private readonly hiddenTables = (): ReadonlyArray<string> => this.state.hiddenTables.map(({ name }) => name)
 
@@ -92,12 +94,14 @@ export class ServiceInstance {
     throw new Error(why)
   }
 
-  constructor(service: Compiled, state: State, surroundings: Surroundings, { commit, isLocked, relatedTo }: Machine) {
+  constructor(service: Compiled, state: State, surroundings: Surroundings, machine: Machine) {
+    const { commit, hasLocks, isLocked, relatedTo } = machine
     this.service = service
     this.state = state
     this.surroundings = surroundings
     this.onResults = commit
     this.isLocked = (table, key) => isLocked(service.name, table, key)
+    this.hasLocks = () => hasLocks(service.name)
     this.providedSchemas = once(() => {
       const related = relatedTo(this).map(({ service: { name, provided } }) => [name, provided.schemas] as const)
       return withBorrowed(service.provided.schemas, new Map(related))
@@ -237,6 +241,7 @@ export class ServiceInstance {
       hiddenTables: this.hiddenTables,
       refuse: context.isReplayed ? undefined : this.refuse,
       isLocked: this.isLocked,
+      hasLocks: this.hasLocks,
       providedSchemas: this.providedSchemas,
       longestRunMs: context.longestRunMs,
       partition: context.partition,

@@ -88,3 +88,13 @@ inCluster("jobs go on while a transaction offers to a queue, whose order stays a
     expect(yield* Effect.replicateEffect(queue.take(Effect.succeed), 6)).toEqual([..."zyxwvu"])
   }).pipe(Effect.provide(Layer.provide(PersistedQueue.layer, PersistedQueueStore.layer())))
 }, { services: reporting(quick.job) })
+
+const single = probe((text) => Effect.sleep(text === "long" ? "1 hour" : 10), { concurrency: 1 })
+inCluster("a job that an open transaction cancels leaves its place once its lease has run out", function* () {
+  yield* Effect.andThen(single.enqueue(["long"]), Effect.sleep(100))
+  const cancel = Effect.andThen(run(() => single.job.cancel("long")), Effect.sleep("50 seconds"))
+  yield* Effect.forkChild(Transaction.run(cancel, { timeout: "1 minute" }))
+  yield* single.enqueue(["a", "b"], {}, yard)
+  expect((yield* Effect.delay(textsOf("ann"), "20 seconds")).toSorted()).toEqual(["a: done", "b: done"])
+  expect(single.seen.most).toBe(1)
+}, { services: reporting(single.job) })

@@ -2,7 +2,7 @@
 import { expect } from "@effect/vitest"
 import { Array as Arr, Effect, Result, Schema, Stream } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
-import { Actor, ReplicatedClient } from "@synod/synod"
+import { Actor, ReplicatedClient, Transaction } from "@synod/synod"
 import { busyFor, TestCluster } from "@synod/synod/testing"
 import { worksOf } from "../../../src/actors/jobs/Work.ts"
 import { workApart } from "../../../src/actors/jobs/worker.ts"
@@ -166,3 +166,20 @@ inCluster("an actor whose jobs have begun at many others does not keep another w
   yield* Effect.sleep("1500 millis")
   expect(ends(gathered.events, "single")).toBe(5)
 }, { services: reporting(gathered.job) })
+
+const hidden = probe(() => Effect.void)
+const hiddenProgram = reporting(untaken(hidden.job))
+inCluster("a worker finds the free jobs among those that transactions have locked at 600 actors", function* () {
+  const at = (name: string) => ({ ...hall, name })
+  yield* Effect.forEach(texts("locked", 600), (name) => hidden.enqueue(["x"], {}, at(name)), { concurrency: 64 })
+  for (const names of Arr.chunksOf(texts("locked", 600), 200)) {
+    const cancel = Effect.forEach(names, (name) => run(() => hidden.job.cancel("x"), at(name)))
+    yield* Effect.forkChild(Transaction.run(Effect.andThen(cancel, Effect.never), { timeout: "1 minute" }))
+  }
+  yield* Effect.delay(startProcess("worker", hiddenProgram[0]), "2 seconds")
+  for (const name of texts("free", 4)) {
+    yield* Effect.andThen(hidden.enqueue([name], {}, at(name)), Effect.sleep(1000))
+    expect(ends(hidden.events, name)).toBe(1)
+  }
+  expect(ends(hidden.events, "x")).toBe(0)
+}, { services: hiddenProgram })
