@@ -50,7 +50,8 @@ const partingMs = 2500
 /** A Schedule may take as long to decide as an attempt may run, or this long. */
 const minDecisionTime = Duration.minutes(1)
 
-const noEffect = 'its "run" returned no Effect; write it without async, and wrap promises in Effect.tryPromise'
+const noEffect =
+  'its "run" returned no Effect; write it with Effect.fn and without async, and wrap promises in Effect.tryPromise'
 
 const cancelledElsewhere =
   "its workflow was cancelled, maybe by an earlier job; to start a new execution, give it another idempotency key"
