@@ -34,6 +34,9 @@ interface Limit {
 /** The function that is running under a limit: whether its stop is near, and the tasks that wait for its end. */
 let running: { readonly isNear: () => boolean; readonly tasks: Array<() => void> } | undefined
 
+/** Whether the running code is about to be stopped, or has been. */
+export const isStopNear = (): boolean => running?.isNear() === true
+
 export const isUnderLimit = (): boolean => running !== undefined
 
 /** Runs a task at once, unless a stop is near. Then it waits until the function has ended, and is dropped if that is stopped. */

@@ -7,12 +7,13 @@
 import { Result } from "effect"
 import { invariant } from "../../internal/invariant.ts"
 import * as StructuredText from "../../internal/structuredText.ts"
+import { isStopNear } from "../../internal/time/timeLimit.ts"
 import { partAt } from "../../model/storable/Storable.ts"
 import type { Key } from "../../model/table/Key.ts"
 import { lentRows, noKeys, Row, type Rows, type Stored } from "../../model/table/Rows.ts"
 import { TableValue } from "../../model/table/value.ts"
 import { saysKeyChanged } from "../wire/wording.ts"
-import { type Context, faultOf, type Pair } from "./codec/Codec.ts"
+import { type Codec, type Context, faultOf, type Pair } from "./codec/Codec.ts"
 import type { PlacedTable } from "./codec/Codecs.ts"
 import { limitsAt } from "./codec/StateLimits.ts"
 import type { TableCodec } from "./codec/TableCodec.ts"
@@ -90,7 +91,7 @@ export class StoredState extends State implements Data {
   }
 
   get value(): unknown {
-    const loaded = this.loaded ??= this.load(this.reader)
+    const loaded = this.loadOnce()
     if ("value" in loaded) return loaded.value
     this.reader.obstacles.met = loaded
     throw new Error(loaded.why)
@@ -101,7 +102,7 @@ export class StoredState extends State implements Data {
   }
 
   override get obstacle(): Obstacle | undefined {
-    const loaded = this.loaded ??= this.load(this.reader)
+    const loaded = this.loadOnce()
     return "value" in loaded ? undefined : loaded
   }
 
@@ -157,6 +158,7 @@ export class StoredState extends State implements Data {
       return same
     }
     let { stored } = this
+    let view: Pair | undefined
     const last = this.pending.at(-1)
     if (stored === undefined || last === undefined) return this
     for (const migration of this.pending) {
@@ -167,12 +169,12 @@ export class StoredState extends State implements Data {
           () => migrations.begin(migration, before, (part) => meter.load(part)),
         )
         if (migration.table === undefined) meter.add(stored, before)
-        if (migration === last) this.checkFit(stored)
+        if (migration === last) view = this.checkedView(stored)
       } catch (error) {
         return refused(migration.name, faultOf(error))
       }
     }
-    return new StoredState(this.service, { stored, migrations: migrations.names }, this.reader)
+    return new StoredState(this.service, { stored, migrations: migrations.names }, this.reader, view)
   }
 
   /** The tables that have a place of their own, with the rows as this program would store them. */
@@ -271,13 +273,16 @@ export class StoredState extends State implements Data {
     return limits === undefined ? run() : limits.load({ code: "its Schema", bytes: () => bytesOf(stored), run })
   }
 
-  /** Throws if this program could not read a migrated state, or any row of one of its tables. */
-  private checkFit(stored: Stored): void {
-    this.valueOfStored(stored, undefined, this.reader)
+  /** Loads a migrated state. Throws if this program cannot read it, or any row of one of its tables. */
+  private checkedView(stored: Stored): Pair {
+    // Converting a row may be slow, so the sample of the load counts too.
+    const readable = new Set<Codec>()
+    const value = this.valueOfStored(stored, undefined, { ...this.reader, onReadable: (table) => readable.add(table) })
     for (const { codec, path } of this.service.codecs().tables) {
       const rows = partAt(stored, path)
-      if (isRows(rows, "Table")) codec.checkSample(rows, this.reader)
+      if (isRows(rows, "Table") && !readable.has(codec)) codec.checkSample(rows, this.reader)
     }
+    return { stored, value }
   }
 
   private storing(value: unknown, reader: Reader): StoredState {
@@ -292,6 +297,13 @@ export class StoredState extends State implements Data {
     } catch (error) {
       throw toDefect(error)
     }
+  }
+
+  /** A stop that native or simulated code has turned into an error is no fault of the data. */
+  private loadOnce(): { readonly value: unknown } | Obstacle {
+    const loaded = this.loaded ?? this.load(this.reader)
+    if (this.loaded === undefined && ("value" in loaded || !isStopNear())) this.loaded = loaded
+    return loaded
   }
 
   private load(reader: Reader): { readonly value: unknown } | Obstacle {

@@ -43,6 +43,8 @@ export interface Context {
   readonly buildsIndexes?: boolean
   /** Hears of each table within a collection or a row. */
   readonly onInnerTable?: ((codec: Codec, rows: Rows) => void) | undefined
+  /** Hears of each table of which a load has read a row. */
+  readonly onReadable?: ((table: Codec) => void) | undefined
   /** Names the row whose inner tables are being loaded. */
   readonly outerRow?: () => string
   /** The rows with mutable parts that handlers have got in this batch. Only an evaluator has them. */

@@ -32,10 +32,13 @@ const sampledAgain = 8
 /** A sample ends after `sampleMs`, or after two rows that took `slowRowMs`. So does an attempt to build indexes at once. */
 const [sampleMs, slowRowMs] = [20, 1]
 
+/** The first row may compile its Schema, so it ends a sample only if it takes this long. */
+const slowFirstRowMs = 100
+
 /** A follower looks at the changed rows every few seconds, and cannot confirm writes meanwhile. So it stops after this time. */
 const lookAgainMs = 2
 
-/** The time for the rows that one load looks at. The first row may compile its Schema, so it does not count. */
+/** The time for the rows that one load looks at. */
 class Sampling {
   isOver = false
   private slowRows = 0
@@ -48,10 +51,11 @@ class Sampling {
 
   /** Does the work for a row. */
   time<A>(work: () => A): A {
-    const isSlow = this.beginSlice(slowRowMs)
+    const { isLate } = this
+    const isSlow = this.beginSlice(isLate === undefined ? slowFirstRowMs : slowRowMs)
     const result = work()
-    if (this.isLate === undefined) this.isLate = this.beginSlice(sampleMs)
-    else this.isOver = (isSlow() && ++this.slowRows === 2) || this.isLate()
+    this.isOver = isLate === undefined ? isSlow() : (isSlow() && ++this.slowRows === 2) || isLate()
+    this.isLate ??= this.beginSlice(sampleMs)
     return result
   }
 }
@@ -276,6 +280,7 @@ export class TableCodec implements Codec {
     const compareRow = (key: Key, row: Row) => {
       const decoded = this.decode(key, row, header, context)
       if (Result.isFailure(decoded) && decoded.failure instanceof OtherKey) throw decoded.failure
+      if (Result.isSuccess(decoded)) context.onReadable?.(this)
       const value = Result.getOrUndefined(decoded)?.value
       const position = this.placement.of(row, value, header, context, this.stepsFor(key, row, context))
       for (const name of this.placement.differences(row, position)) found.add(name)

@@ -220,6 +220,8 @@ const unnamedIn = ({ hiddenTables }: StoredState): ReadonlyArray<string> =>
  */
 export function* inspect(present: StoredState, isAhead = false, meter: Meter = new Meter()): Work<Report> {
   const state = present.migrated(meter)
+  // That has converted a row, which may have taken long.
+  if (state !== present) yield 0
   const tables: Array<TableReport> = []
   for (const { codec, path } of state.tables) {
     const rows = partAt(state.stored, path)

@@ -1,0 +1,42 @@
+/** A migration whose rows are slow to convert takes its turns like other work. */
+import { expect } from "@effect/vitest"
+import { Duration, Effect, Fiber, Schema } from "effect"
+import { Rpc, RpcGroup } from "effect/rpc"
+import { Actor, Migration } from "@synod/synod"
+import { busyFor, TestCluster } from "@synod/synod/testing"
+import { Inbox, inbox, inCluster } from "./fixture.ts"
+
+const User = Actor.make("User", { key: Schema.Int, rpcs: RpcGroup.make(Rpc.make("Join")) })
+const [Plain, Hashed] = [Schema.Struct({ password: Schema.Int }), Schema.Struct({ hash: Schema.Int })]
+
+const before = Actor.implement(User, {
+  state: Plain,
+  initial: { password: 0 },
+  handlers: { Join: (_, self) => self.set({ password: self.key }) },
+})
+
+const convertMs = 200
+const after = Actor.implement(User, {
+  state: Hashed,
+  initial: { hash: 0 },
+  migrations: [Migration.rows("hash", {
+    table: "state.actors",
+    from: Plain,
+    to: Hashed,
+    convert: ({ password }) => (busyFor(convertMs), { hash: password }),
+  })],
+  handlers: { Join: (_, self) => self.set({ hash: self.key }) },
+})
+
+inCluster("as a slow migration begins, other types wait for a few rows at most", function* () {
+  const [user, { deploy, leader, nodes }] = [yield* User.client, yield* TestCluster]
+  yield* Effect.forEach(Array(30).keys(), (key) => user(key).Join())
+  const first = yield* leader
+  const [second, last] = nodes.filter((node) => node !== first)
+  for (const node of [first, second!]) yield* Effect.andThen(deploy([after, inbox()], [node]), Effect.sleep(8000))
+  const put = Effect.delay(Effect.timed((yield* Inbox.client)("ann").Put({ text: "" })), 100)
+  const puts = yield* Effect.forkChild(Effect.replicateEffect(put, 30))
+  yield* deploy([after, inbox()], [last!])
+  const waits = (yield* Fiber.join(puts)).map(([took]) => Duration.toMillis(took))
+  expect(Math.max(...waits)).toBeLessThan(5 * convertMs)
+}, { services: [before, inbox()], timeLimits: true })
