@@ -7,7 +7,6 @@
 import { Result } from "effect"
 import { invariant } from "../../internal/invariant.ts"
 import * as StructuredText from "../../internal/structuredText.ts"
-import { isStopNear } from "../../internal/time/timeLimit.ts"
 import { partAt } from "../../model/storable/Storable.ts"
 import type { Key } from "../../model/table/Key.ts"
 import { lentRows, noKeys, Row, type Rows, type Stored } from "../../model/table/Rows.ts"
@@ -46,14 +45,14 @@ export const rawIn = (stored: Stored | undefined): string | undefined =>
   isFields(stored) && typeof stored[raw] === "string" && Object.keys(stored).length === 1 ? stored[raw] : undefined
 
 /** Who reads a state. */
-export interface Reader extends Context {
+export interface Reader extends Context, Pick<Resources, "isStopNear"> {
   readonly obstacles: Obstacles
 }
 
 /** Makes a reader. One that evaluates notes the mutable rows that its handlers get. */
 export const readerOf = (
   service: Compiled,
-  { allowance, beginSlice, obstacles, watchdog }: Resources & Pick<Reader, "obstacles">,
+  { allowance, beginSlice, isStopNear, obstacles, watchdog }: Resources & Pick<Reader, "obstacles">,
   evaluates = false,
 ): Reader => ({
   migrate: (name, row) => service.migrations.convertRow(name, row),
@@ -61,6 +60,7 @@ export const readerOf = (
   onIncomplete: (why) => obstacles.met = { why: `in service "${service.name}", ${why}`, isLasting: false },
   onLoad: (part) => new Meter(allowance.room).load(part),
   beginSlice,
+  isStopNear,
   // A read without a limit may have to load the state, and a limit for that would cost more than the read.
   limits: watchdog && hasTimeLimits(service) ? limitsAt(watchdog)(service) : undefined,
   obstacles,
@@ -302,7 +302,7 @@ export class StoredState extends State implements Data {
   /** A stop that native or simulated code has turned into an error is no fault of the data. */
   private loadOnce(): { readonly value: unknown } | Obstacle {
     const loaded = this.loaded ?? this.load(this.reader)
-    if (this.loaded === undefined && ("value" in loaded || !isStopNear())) this.loaded = loaded
+    if (this.loaded === undefined && ("value" in loaded || this.reader.isStopNear?.() !== true)) this.loaded = loaded
     return loaded
   }
 

@@ -20,7 +20,7 @@ import {
 import { knobs } from "../../internal/knobs.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { needsRestIn, restsOf } from "../../internal/time/rest.ts"
-import { isUnderLimit, safely } from "../../internal/time/timeLimit.ts"
+import { isStopNear, isUnderLimit, safely } from "../../internal/time/timeLimit.ts"
 import { catchStrays } from "../../internal/strays/catching.ts"
 import { Timers } from "../../internal/time/Timers.ts"
 import { ChangesInPlace } from "../../model/ChangesInPlace.ts"
@@ -170,6 +170,7 @@ export const makeCore: (
       partition: options.partition,
       beginSlice: slicesOf(timers, hostClock),
       watchdog: watchdogOf(timers),
+      isStopNear,
       contain: <A>(where: string, run: () => A) => Defects.contain(onDefect, () => [where], run),
     }
     const machine = new Machine(services, onDefect, onChanges, onCopy, onSlowState, telemetry, resources)

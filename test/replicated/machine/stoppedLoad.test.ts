@@ -3,7 +3,7 @@ import { expect, it } from "@effect/vitest"
 import { Option, Schema } from "effect"
 import { RpcGroup } from "effect/rpc"
 import { ReplicatedService } from "@synod/synod"
-import { underLimit } from "../../../src/internal/time/timeLimit.ts"
+import { isStopNear, underLimit } from "../../../src/internal/time/timeLimit.ts"
 import { compile } from "../../../src/replicated/machine/Procedure.ts"
 import { StoredState } from "../../../src/replicated/machine/StoredState.ts"
 
@@ -15,7 +15,7 @@ it("a load that a stop has ended is tried again, and does not count as a fault o
   })
   const options = { rpcs: RpcGroup.make(), state: Schema.Int.check(check), initial: 0, handlers: {} }
   const service = compile(ReplicatedService.make("Count", options))
-  const reader = { obstacles: {} } as StoredState["reader"]
+  const reader = { obstacles: {}, isStopNear } as StoredState["reader"]
   const state = new StoredState(service, { stored: 7, migrations: [] }, reader)
   isStopped = true
   const met = underLimit({ isNear: () => true, isOver: () => false }, () => Option.some(state.obstacle?.why))

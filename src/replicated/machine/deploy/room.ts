@@ -32,6 +32,8 @@ export interface Resources {
   readonly beginSlice: BeginSlice
   /** Default: the code of a service may take any time for its stored data. */
   readonly watchdog?: Watchdog | undefined
+  /** Whether the running code is about to be stopped, or has been. Default: it never is. */
+  readonly isStopNear?: (() => boolean) | undefined
   /** The setting `partition` of its node. Default: 0. */
   readonly partition?: number | undefined
   /** Runs a handler, and reports the errors that escape from it later. Default: they take their usual way. */
