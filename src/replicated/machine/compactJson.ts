@@ -89,14 +89,20 @@ const sketchOf = (text: string): number => {
   return hash & 0x3fffffff
 }
 
-/** Numbers strings. V8 hashes a very long one by its length alone, so the Map gets only those that their sketches do not tell apart. */
+/** Numbers strings. A Map hashes every unit of each, so it gets only those long ones that their sketches do not tell apart. */
 class Strings {
   private readonly all: Array<string> = []
   private readonly numbers = new Map<number | string, number>()
+  private readonly maxUnsketchedLength: number
+
+  /** A detached string has its hash already, unless it is very long. */
+  constructor(areDetached: boolean) {
+    this.maxUnsketchedLength = areDetached ? maxHashedLength : minLongLength
+  }
 
   /** The number of a string, or `undefined` if it is new. Then it gets the next one. */
   note(text: string): number | undefined {
-    const sketch = text.length <= maxHashedLength ? text : sketchOf(text)
+    const sketch = text.length <= this.maxUnsketchedLength ? text : sketchOf(text)
     const similar = this.numbers.get(sketch)
     if (similar !== undefined && (sketch === text || this.all[similar] === text)) return similar
     const number = similar === undefined ? undefined : this.numbers.get(text)
@@ -108,7 +114,7 @@ class Strings {
 class Writer {
   readonly tokens: Array<unknown> = []
   readonly long: Array<string> = []
-  private readonly strings = new Strings()
+  private readonly strings: Strings
   private readonly own: Shapes = new Map()
   private readonly usual: Shapes
   private readonly detaches: boolean
@@ -121,6 +127,7 @@ class Writer {
     this.usual = usual
     this.count = count
     this.detaches = detaches
+    this.strings = new Strings(detaches)
   }
 
   write(value: unknown): void {

@@ -160,6 +160,15 @@ describe("The compact text", () => {
     }
   })
 
+  it("is the same whether or not it detaches strings, also if long ones differ in one unit", () => {
+    for (const seed of seeds) {
+      const draw = dice(seed)
+      const json = Array.from({ length: 40 }, () => "x".repeat(draw(80)).concat("y").padEnd(60 + 20 * draw(3), "x"))
+      const texts = compact.stringify(json, false)
+      expect([texts, compact.parse(texts)], `seed ${seed}`).toEqual([compact.stringify(json), json])
+    }
+  })
+
   it.each(["", "{}", "[]", "[1,2]", "[-10,1]", "[-4000000002]", "[-1]", "[-8]", "[-99]", '[-20,null,"a"]'])(
     "refuses %j",
     (text) => {
