@@ -42,7 +42,12 @@ export type Standing = "new" | "known" | "regular"
 
 const regularRuns = 3
 
-export type Named = Pick<Runnable, "procedure" | "actor" | "sender" | "cohort" | "isDue">
+export type Named =
+  & Pick<Runnable, "procedure" | "actor" | "sender" | "cohort" | "isDue">
+  & Partial<Pick<Runnable, "limitMs">>
+
+/** The author of a procedure without a time limit is sure that it is quick. If a run is slow, the process was probably paused. */
+const isQuickAgain = ({ limitMs }: Named, ms: number): boolean => limitMs === Infinity && ms < lightMs
 
 /** Whether the same is known of two runs. */
 export const areAlike = (a: Named, b: Named): boolean =>
@@ -94,7 +99,7 @@ class Trend {
   note(run: Named, ms: number): void {
     const { length, ofSources } = this
     this.quickRuns = ms < slowMs ? Math.min(this.quickRuns + 1, calmRuns) : 0
-    if (this.quickRuns === calmRuns) this.ofAll = none
+    if (this.quickRuns === calmRuns || isQuickAgain(run, ms)) this.ofAll = none
     if (ms < lightMs) {
       if (!ofSources.isEmpty) sourcesOf(run).forEach((source) => ofSources.delete(source))
       return
@@ -265,7 +270,8 @@ export class Costs {
     }
     if (hasEnded && ms >= slowMs) known.neededMs = Math.max(ms, known.neededMs * fading.by)
     if (run.cohort !== undefined) known.trendsOf(run).note(run, ms, lastMs)
-    known.noteActor(run.actor, Math.max(ms, Math.min(lastMs ?? 0, fading.from) * fading.by), hasEnded ? 0 : ms)
+    const fadedMs = isQuickAgain(run, ms) ? 0 : Math.min(lastMs ?? 0, fading.from) * fading.by
+    known.noteActor(run.actor, Math.max(ms, fadedMs), hasEnded ? 0 : ms)
   }
 
   private changing(procedure: string): OfProcedure {
