@@ -102,9 +102,11 @@ const mismatchOfActor = (fault: string): string => {
   return `the ${what} does not match its Schema: ${own}`
 }
 
-const payloadFor = ({ endpoint: { body }, key }: Target, given: Schema.Json): Payload => {
-  if (body === undefined && !isEmpty(given)) return takesNone
-  const payload = body === undefined ? null : given
+const payloadFor = ({ endpoint: { body, rpc }, key }: Target, given: Schema.Json): Payload => {
+  // On the path of its service, the body of an actor's procedure has the key too.
+  const hasBody = body !== undefined || (key === undefined && keysOf(rpc) !== undefined)
+  if (!hasBody && !isEmpty(given)) return takesNone
+  const payload = hasBody ? given : null
   const json = key === undefined ? payload : { key, payload }
   if (!nestsAtMost(json, maxDepth)) {
     return badPayload(`the payload nests deeper than ${maxDepth} levels: make it flatter`)

@@ -113,6 +113,7 @@ it.live("the path names the actor, and the body is the payload of its handler", 
       }
       expect((yield* ask("GET /v1/actors/Only/Who")).status).toBe(405)
       expect((yield* ask("POST /v1/services/Counter/Add", { key: "", payload: { by: 4 } })).body).toBe(4)
+      expect((yield* ask("POST /v1/services/Only/Who", { key: null, payload: null })).body).toEqual([null])
       expect((yield* ask("POST /v1/services/Plain/Hidden")).body).toEqual(problem("use Shown, Staff"))
     })))
 
