@@ -6,12 +6,25 @@
  *
  * @module
  */
-import { Cause, type Context, Deferred, Effect, Exit, type Fiber, Option, Schema, type Scope, Tracer } from "effect"
+import {
+  Cause,
+  type Context,
+  Deferred,
+  Effect,
+  Exit,
+  type Fiber,
+  Option,
+  Result,
+  Schema,
+  type Scope,
+  Tracer,
+} from "effect"
 import * as Headers from "effect/http/Headers"
 import * as Rpc from "effect/rpc/Rpc"
 import type { RequestId } from "effect/rpc/RpcMessage"
 import type * as RpcMiddleware from "effect/rpc/RpcMiddleware"
 import { invariant, violated } from "../../internal/invariant.ts"
+import { once } from "../../internal/memoize.ts"
 import * as JsonLength from "../../model/JsonLength.ts"
 import * as SchemaCodec from "../../runtime/SchemaCodec.ts"
 import { attributesOf, isTraced } from "../machine/annotations.ts"
@@ -41,8 +54,8 @@ export interface MiddlewareParts
 interface Guarded extends Pick<Procedure, "success" | "error"> {
   readonly request: messages.Call | messages.Query | messages.Watch
   readonly service: Compiled
-  /** The decoded payload. The handler gets this very value. */
-  readonly payload: unknown
+  /** The payload as middleware sees it. */
+  readonly payload: () => unknown
   readonly guard: Guard
   readonly client: Rpc.ServerClient
   /** Starts the rest of the request. */
@@ -50,6 +63,19 @@ interface Guarded extends Pick<Procedure, "success" | "error"> {
 }
 
 const nothing = SchemaCodec.make<unknown>(Schema.Void)
+
+/**
+ * Middleware may change its payload, for example to mask it for a log. So it gets a copy, which is made when it first looks.
+ * Encoding keeps what the Schema has filled in. If a Schema cannot encode, the copy comes from what the client has sent.
+ */
+const copyOf = (
+  { located: { procedure: { payload: codec } }, payload }: Accepted,
+  sent: Schema.Json,
+): () => unknown => {
+  const decode = (json: Schema.Json) => Effect.runSync(codec.decode(structuredClone(json)))
+  const copy = once(() => Result.getOrElse(Result.try(() => [decode(codec.encode(payload))]), () => [decode(sent)]))
+  return () => copy()[0]
+}
 
 /** The requests of one connection that are inside their middleware. */
 export class MiddlewareCalls {
@@ -80,8 +106,9 @@ export class MiddlewareCalls {
   }
 
   /** Runs the middleware of a call or a query that `refusalOf` has let pass. */
-  invoke(request: Guarded["request"], { located, payload }: Accepted, guard: Guard, proceed: Guarded["proceed"]): void {
-    const { procedure: { error, success }, service: { service } } = located
+  invoke(request: messages.Call | messages.Query, accepted: Accepted, guard: Guard, proceed: Guarded["proceed"]): void {
+    const { procedure: { error, success }, service: { service } } = accepted.located
+    const payload = copyOf(accepted, request.payload)
     this.begin({ request, service, payload, guard, success, error, proceed })
   }
 
@@ -91,7 +118,7 @@ export class MiddlewareCalls {
     if (refusal !== undefined) return this.respond(refusal)
     const service = this.with.machine.services.get(request.service)?.service
     if (service === undefined) violated(`service "${request.service}" has guards, but does not run`)
-    const payload = { topics: request.topics }
+    const payload = once(() => ({ topics: structuredClone(request.topics) }))
     const proceed = ({ services, subscriptions }: Requester) => subscriptions.watch(request, services)
     this.begin({ request, service, payload, guard, success: nothing, error: service.watchError, proceed })
   }
@@ -191,7 +218,16 @@ class MiddlewareCall {
     const requestId = id as RequestId
     const restFrom = (outside: Context.Context<never>) =>
       Effect.withFiber((fiber) => this.enter(fiber, outside)) as Effect.Effect<RpcMiddleware.SuccessValue, unknown>
-    const options = { client, requestId, remoteParentSpan, rpc, payload, headers: Headers.fromInput(headers) }
+    const options = {
+      client,
+      requestId,
+      remoteParentSpan,
+      rpc,
+      headers: Headers.fromInput(headers),
+      get payload() {
+        return payload()
+      },
+    }
     const wrapped = Effect.withFiber((fiber) =>
       middleware.reduce<Effect.Effect<RpcMiddleware.SuccessValue, unknown, Scope.Scope>>(
         (inner, wrap) => Effect.suspend(() => wrap(inner, options)),

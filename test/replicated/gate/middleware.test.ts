@@ -4,7 +4,13 @@ import { Rpc, RpcClient, RpcGroup, RpcMiddleware } from "effect/rpc"
 import * as Headers from "effect/http/Headers"
 import { describe, expect, expectTypeOf } from "vitest"
 import type { ReplicatedLogService } from "../../../src/protocols/ReplicatedLog.ts"
-import { type CallError, ReadOnly, ReplicatedService, type WatchError } from "../../../src/replicated/mod.ts"
+import {
+  type CallError,
+  ReadOnly,
+  ReplicatedClient,
+  ReplicatedService,
+  type WatchError,
+} from "../../../src/replicated/mod.ts"
 import { Call } from "../../../src/replicated/wire/messages.ts"
 import { loggedTo } from "../../support/loggedTo.ts"
 import { replicaOn, scriptedOn, world } from "../fixture.ts"
@@ -158,14 +164,13 @@ describe("middleware", () => {
       expect(yield* pay(scripted, session, { ...claim, ...as("ann") })).toMatchObject({ exit: { value: "ann paid 1" } })
     }))
 
-  world("shares the handler's payload, which is decoded once", (log) =>
+  world("costs no further decoding unless it reads the payload", (log) =>
     Effect.gen(function* () {
       let decodings = 0
       const Numbered = Schema.Int.pipe(
         Schema.decode({ decode: SchemaGetter.transform(() => ++decodings), encode: SchemaGetter.passthrough() }),
       )
       const rpc = { payload: { amount: Numbered }, success: Schema.Int }
-      const seen: Array<unknown> = []
       const service = ReplicatedService.make("Till", {
         rpcs: RpcGroup.make(Rpc.make("Pay", rpc), Rpc.make("Peek", rpc).annotate(ReadOnly, true)).middleware(Auth),
         provided: { Caller: null },
@@ -175,14 +180,44 @@ describe("middleware", () => {
           Pay: (_, { amount }) => Effect.succeed([null, amount] as const),
           Peek: (_, { amount }) => Effect.succeed([null, amount] as const),
         },
-      }).provide(Layer.succeed(Auth, (effect, { payload }) => {
-        seen.push(payload)
-        return Effect.provideService(effect, Caller, "ann")
-      }))
+      }).provide(Layer.succeed(Auth, (effect) => Effect.provideService(effect, Caller, "ann")))
       const { Pay, Peek } = yield* Effect.provide(service.client, yield* clientOn(log, service))
       decodings = 0
       expect([yield* Pay({ amount: 0 }), yield* Peek({ amount: 0 })]).toEqual([1, 2])
-      expect(seen).toEqual([{ amount: 1 }, { amount: 2 }])
+    }))
+
+  world("sees what the Schema has filled in, and changes only its own copy", (log) =>
+    Effect.gen(function* () {
+      let serial = 0
+      const payload = Schema.Struct({
+        iban: Schema.String,
+        notes: Schema.Json,
+        serial: Schema.Int.pipe(Schema.withDecodingDefaultKey(Effect.sync(() => ++serial))),
+      })
+      const rpc = { payload, success: payload }
+      const seen: Array<unknown> = []
+      const service = ReplicatedService.make("Till", {
+        rpcs: RpcGroup.make(Rpc.make("Pay", rpc), Rpc.make("Peek", rpc).annotate(ReadOnly, true)).middleware(Auth),
+        provided: { Caller: null },
+        state: Schema.Null,
+        initial: null,
+        handlers: {
+          Pay: (_, given) => Effect.succeed([null, given] as const),
+          Peek: (_, given) => Effect.succeed([null, given] as const),
+        },
+      }).provide(Layer.succeed(Auth, (effect, { payload }) => {
+        seen.push(structuredClone(payload))
+        Object.assign(Object(payload), { iban: "****" }).notes.pin = "****"
+        return Effect.provideService(effect, Caller, "ann")
+      }))
+      const client = yield* Effect.provide(ReplicatedClient, yield* clientOn(log, service))
+      const sent = () => ({ service: "Till", payload: { iban: "DE02", notes: { pin: "1234" } } })
+      const exits = [
+        yield* client.call({ ...sent(), procedure: "Pay" }),
+        (yield* client.query({ ...sent(), procedure: "Peek" }, "linearizable")).exit,
+      ]
+      expect(seen).toEqual([1, 2].map((serial) => ({ ...sent().payload, serial })))
+      expect(exits).toMatchObject(seen.map((value) => ({ value })))
     }))
 
   world(
