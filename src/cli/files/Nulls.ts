@@ -27,16 +27,30 @@ const ambiguous = (marker: string, doubt: string): Unreadable =>
       "or --null '' if it writes nothing",
   )
 
+/** What a file shows of where it comes from. Exports of earlier releases have `\N` and `NULL` as texts, without quotes. */
+export interface Origin {
+  /** Whether it begins as an export does. */
+  readonly hasExportHeader: boolean
+  /** Whether it writes some missing value as an export does. Finding out may take a pass over the file. */
+  readonly hasExportNulls: () => boolean
+}
+
+/** Whether a cell is a missing value as an export writes it, and as no database with another spelling does. */
+export const isExportNull = ({ isQuoted, text }: Cell, field: Field): boolean =>
+  !isQuoted && (text === "null" ? field.shape.allows("null") : text === "" && !field.shape.inner.allows("string"))
+
 /** The missing values of one file. Its methods throw an `Unreadable` if they are in doubt. */
 export class Nulls {
   private readonly given: ReadonlyArray<string>
   /** A database's spelling that the file has where no text is allowed. It raises doubts, and settles none. */
   private marker: string | undefined
   private hasGuessed = false
+  private readonly origin: Origin
 
-  /** What `--null` has named. */
-  constructor(given: ReadonlyArray<string>) {
+  /** `given` is what `--null` has named. */
+  constructor(given: ReadonlyArray<string>, origin: Origin) {
     this.given = given
+    this.origin = origin
   }
 
   /** Whether a cell that cannot be a text of its field stands for no value. */
@@ -57,7 +71,8 @@ export class Nulls {
     const isMissing = text === "" || (text === "null" && field.shape.allows("null"))
     if (!field.shape.inner.allows("string")) return isMissing
     const cell = text === "" ? "an empty cell" : quoted(text)
-    const marker = text === "\\N" || (text === "NULL" && mayLack(field)) ? text : this.marker
+    const isMarker = (text === "\\N" || (text === "NULL" && mayLack(field))) && !this.isOfExport(field)
+    const marker = isMarker ? text : this.marker
     if (marker !== undefined) throw ambiguous(marker, `${cell} may be a text or a missing value`)
     this.hasGuessed = true
     field.notation.assume(
@@ -68,5 +83,9 @@ export class Nulls {
           : `${cell} is read as a text. If it is a missing value, pass --null ${shellWord(text)}`,
     )
     return isMissing
+  }
+
+  private isOfExport(field: Field): boolean {
+    return this.origin.hasExportHeader && (!mayLack(field) || this.origin.hasExportNulls())
   }
 }

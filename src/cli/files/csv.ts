@@ -14,7 +14,7 @@ import { isJsonText } from "./json.ts"
 import { maxColumns } from "./limits.ts"
 import { folded, without } from "./names.ts"
 import { Notation, type Shared } from "./Notation.ts"
-import { type Field, Nulls } from "./Nulls.ts"
+import { type Field, isExportNull, Nulls } from "./Nulls.ts"
 import { isStruct, type Shape } from "./Shape.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -110,6 +110,11 @@ const isDeclaration = (cells: ReadonlyArray<Cell>): boolean =>
 const enclosesRows = ({ text }: Cell, { columns, delimiter }: Header): boolean =>
   text.includes("\n") && text.split(delimiter).length >= columns.length
 
+/** Whether a header is the first line, and has the very names of the fields between commas. */
+const isExportHeader = ({ columns, delimiter, isQuoted, isWhole, isWritten, line, quoting }: Header): boolean =>
+  isWritten && line === 1 && delimiter === "," && quoting === "csv" && !isQuoted &&
+  (isWhole || columns.every(({ field, title }) => field === title))
+
 const ifRows = "If they are rows, remove the quotes or pass --quoting none"
 
 /** Reads the rows of a text that begins with its header. What it learns in one pass counts in the next. */
@@ -126,6 +131,7 @@ export class Reader {
   private readonly quotesAll: boolean
   /** Only an export guards texts, and it writes CSV with a header. */
   private readonly isVerbatim: boolean
+  private hasExportNulls: boolean | undefined
 
   constructor(text: () => Iterable<string>, header: Header, shape: Shape, options: Options, shared: Shared) {
     const otherCure = ". If quotes are ordinary text in this file, pass --quoting none"
@@ -134,7 +140,10 @@ export class Reader {
     this.shape = shape
     this.options = options
     this.notation = new Notation(shared)
-    this.nulls = new Nulls(options.nulls ?? [])
+    this.nulls = new Nulls(options.nulls ?? [], {
+      hasExportHeader: isExportHeader(header),
+      hasExportNulls: () => this.hasExportNulls ??= this.findsExportNull(),
+    })
     this.isVerbatim = options.isVerbatim === true || header.quoting !== "csv" || !header.isWritten
     this.quotesAll = header.isQuoted && header.quoting === "csv" && this.hasOnlyQuotes()
   }
@@ -176,11 +185,20 @@ export class Reader {
   }
 
   private hasOnlyQuotes(): boolean {
+    return !this.hasRow((cells) => !cells.every(({ isQuoted }) => isQuoted))
+  }
+
+  private findsExportNull(): boolean {
+    const { general } = sectionOf(this.first, this.shape, this.notation)
+    return this.hasRow((cells) => general.some((field, at) => field && cells[at] && isExportNull(cells[at], field)))
+  }
+
+  private hasRow(isWanted: (cells: ReadonlyArray<Cell>) => boolean): boolean {
     try {
-      return this.records().every(({ cells }) => cells.every(isBlank) || cells.every(({ isQuoted }) => isQuoted))
+      return this.records().some(({ cells }) => !cells.every(isBlank) && isWanted(cells))
     } catch (error) {
       // It comes again, after the faults before it.
-      if (error instanceof Unreadable) return true
+      if (error instanceof Unreadable) return false
       throw error
     }
   }

@@ -48,6 +48,16 @@ it("names the line on which a row begins, and goes on", () => {
   expect(read(Item, "[\n {},\n\n {a},\n {}\n]")).toEqual([{}, fault(/^4 : it is not JSON/), {}])
 })
 
+it("reads NULL and \\N as texts in an export of an earlier release, and refuses them in a database's file", () => {
+  const Row = Schema.Struct({ id: Schema.Int, text: Schema.NullOr(Schema.String) })
+  const texts = (file: string, row: Schema.Top = Row) => read(row, file).map((one) => Object(one).text ?? one)
+  const [lines, refused] = ["1,NULL\n2,\\N\n", fault(/may be a text or a missing value/)]
+  expect(texts(`id,text\n${lines}3,null\n`)).toEqual(["NULL", "\\N", { id: 3, text: null }])
+  expect(texts(`id,text\n${lines}`, Schema.Struct({ id: Schema.Int, text: Schema.String }))).toEqual(["NULL", "\\N"])
+  expect(texts(`id,text\n${lines}`)).toEqual([refused, refused])
+  expect(texts(`ID,Text\n${lines}3,null\n`).slice(0, 2)).toEqual([refused, refused])
+})
+
 it("leaves out what it is told to ignore", () => {
   const Row = Schema.Struct({ a: Schema.Int })
   expect(read(Row, ",a,b\n0,1,2", { ignore: ["", "b"] })).toEqual([{ a: 1 }])
