@@ -10,15 +10,7 @@ import { isTraced, type OpenTelemetry, openTelemetryOf } from "../serve/observab
 import { builtIn } from "../serve/protocols.ts"
 import * as Server from "../serve/Server.ts"
 import { ServerDisk } from "../serve/ServerDisk.ts"
-import {
-  gather,
-  type Given,
-  guarding,
-  InvalidSetting,
-  parse,
-  type Sources,
-  variableOf,
-} from "../serve/settings/load.ts"
+import { doubtsAbout, gather, type Given, guarding, parse, type Sources, variableOf } from "../serve/settings/load.ts"
 import type { Settings } from "../serve/settings/settings.ts"
 import { release, Version } from "../serve/version.ts"
 import { parentVariable } from "../serve/WorkerProcess.ts"
@@ -66,16 +58,13 @@ const run = Effect.fnUntraced(
   },
 )
 
-/** `main` takes no settings. If a program passes a token there, its node must not start without one. */
-const refuseSettingsOfMain = Effect.fnUntraced(function* (given: Given) {
-  const { options = {} } = yield* Extensions
+/** `main` takes no settings. A token that a program passes there may be meant as one, or be the program's own. */
+const doubtsAboutMain = (options: object, given: Given): ReadonlyArray<string> => {
   const passed = { ...options, ...Predicate.hasProperty(options, "settings") && Object(options.settings) }
-  const setting = [...guarding].find((name) => passed[name] !== undefined && given[name] === undefined)
-  if (setting === undefined) return
-  const variable = variableOf(setting)
-  const problem = `main has no option for it, so it is not set: give it as ${variable}, as a flag, or in the file`
-  return yield* new InvalidSetting({ setting, problem })
-})
+  return [...guarding].filter((name) => passed[name] !== undefined && given[name] === undefined).map((name) =>
+    `main has no option "${name}", so that setting is not set: if you meant it, give it as ${variableOf(name)}`
+  )
+}
 
 /** Runs the node that the settings describe, until it fails or is interrupted. */
 export const serve = Effect.fnUntraced(function* (sources: Sources, command: "serve" | "dev" = "serve") {
@@ -83,7 +72,6 @@ export const serve = Effect.fnUntraced(function* (sources: Sources, command: "se
   // It is no setting, and the processes that a job starts must not inherit it.
   delete process.env[parentVariable]
   const given = yield* gather(sources)
-  yield* refuseSettingsOfMain(given)
   const settings = yield* parse(given)
   const protocols = yield* protocolsOf(settings)
   const openTelemetry = openTelemetryOf(sources.environment)
@@ -97,8 +85,14 @@ export const serve = Effect.fnUntraced(function* (sources: Sources, command: "se
     if (all.length === protocols.length) return yield* error
     return yield* run({ protocols: all, settings: { ...own, disk: "existing" } }, openTelemetry)
   })
-  const hasHandlers = (yield* Extensions).services.length > 0
-  const warnings = [...openTelemetry.warnings, ...hasHandlers ? startWarnings() : []]
+  const { options = {}, services } = yield* Extensions
+  const hasHandlers = services.length > 0
+  const warnings = [
+    ...doubtsAbout(sources, given),
+    ...doubtsAboutMain(options, given),
+    ...openTelemetry.warnings,
+    ...hasHandlers ? startWarnings() : [],
+  ]
   const node = Effect.forEach(warnings, (warning) => Effect.logWarning(warning)).pipe(
     Effect.andThen(run({ protocols, settings: own }, openTelemetry)),
     Effect.catchTag("ServerFailed", withVariants),

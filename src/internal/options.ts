@@ -87,7 +87,7 @@ export const isOneTypoApart = (one: string, other: string): boolean => {
 const plain = (name: string): string => name.toLowerCase().replace(/[-_]/g, "")
 
 /** Short names such as `id` and `ip` are one typo apart by chance. */
-const misspells = (name: string, known: string): boolean =>
+export const misspells = (name: string, known: string): boolean =>
   plain(name) === plain(known) || (Math.max(name.length, known.length) > 3 && isOneTypoApart(plain(name), plain(known)))
 
 /** As `timeoutMs` resembles `timeout`, and `ttl` resembles `timeToLive`. */

@@ -42,7 +42,7 @@ import * as Node from "./node.ts"
 import * as Protocols from "./protocols.ts"
 import type { ServerDisk } from "./ServerDisk.ts"
 import * as Services from "./services.ts"
-import { checkEnvironment, gather, InvalidSetting, parse, selfOf } from "./settings/load.ts"
+import { checkEnvironment, doubtsAbout, gather, InvalidSetting, parse, selfOf } from "./settings/load.ts"
 import type { Member } from "./settings/Member.ts"
 import { cautionsOf, type Settings as Checked } from "./settings/settings.ts"
 
@@ -157,7 +157,7 @@ const start = Effect.fnUntraced(
     // Nodes in one program must not share any layer.
     const build = Layer.buildWithScope(Layer.fresh(layer), scope)
     const { scheduler = yield* Scheduler.Scheduler } = yield* ServerNetwork
-    const node = yield* Effect.provideService(inFlatMemory(build), Scheduler.Scheduler, scheduler)
+    const node = yield* Effect.provideService(build, Scheduler.Scheduler, scheduler)
     // A node that joins has only now learned its address.
     if (isJoining) yield* warn(Context.get(node, NodeIdentity).self)
     yield* supervise(
@@ -244,7 +244,10 @@ export const layer = (options: Options): Layer.Layer<ReplicatedClient, ServerFai
 
 /** Reads settings as `synod serve` does: from a TOML file if one is given, and from the variables `SYNOD_*`, which override it. */
 export const readSettings = (file?: string): Effect.Effect<Settings, ServerFailed> =>
-  Effect.andThen(checkEnvironment, gather({ flags: {}, environment: process.env, file })).pipe(
-    Effect.mapError(failed),
-    Effect.provide(NodeFileSystem.layer),
-  )
+  Effect.gen(function* () {
+    yield* checkEnvironment
+    const sources = { flags: {}, environment: process.env, file }
+    const given = yield* gather(sources)
+    for (const doubt of doubtsAbout(sources, given)) yield* Effect.logWarning(doubt)
+    return given
+  }).pipe(Effect.mapError(failed), Effect.provide(NodeFileSystem.layer))

@@ -3,15 +3,13 @@ import * as NodeFileSystem from "@effect/platform-node-shared/NodeFileSystem"
 import { Cause, Effect, Redacted, Schema } from "effect"
 import { RpcGroup } from "effect/rpc"
 import { afterEach, beforeEach, expect, it, vi } from "vitest"
-import { Extensions } from "../../src/cli/Extensions.ts"
-import { serve } from "../../src/cli/serve.ts"
 import { problemWithInvariants } from "../../src/cli/subjects.ts"
 import { KeyValue, ReplicatedService, Table } from "../../src/mod.ts"
 import { resolveOptions } from "../../src/network/websocket/settings.ts"
 import { Raft } from "../../src/protocols/mod.ts"
 import { checkDefinition } from "../../src/protocols/Claims.ts"
 import { settle } from "../../src/replicated/server/settings.ts"
-import { gather } from "../../src/serve/settings/load.ts"
+import { doubtsAbout, gather } from "../../src/serve/settings/load.ts"
 import { Campaign } from "../../src/testing/campaign/mod.ts"
 import { Model, ofProtocol, ofService, PaxosWorlds, Property, standardWorlds } from "../../src/testing/mod.ts"
 
@@ -34,11 +32,6 @@ const network = (more: object) =>
 const server = (more: object) => settle({ node: "a", listen, ...more } as never)
 const node = (environment: Record<string, string>) =>
   Effect.provide(gather({ flags: {}, environment }), NodeFileSystem.layer)
-const served = (options: object) =>
-  serve({ flags: {}, environment: {} }).pipe(
-    Effect.provideService(Extensions, { services: [], subjects: [], options }),
-    Effect.provide(NodeFileSystem.layer),
-  )
 const service = (more: object) =>
   ReplicatedService.make("Shop", { rpcs: RpcGroup.make(), state: Schema.Null, handlers: {}, ...more } as never)
 const model = (more: object) => Model.make({ name: "mine", nodes: {}, properties: [], ...more } as never)
@@ -60,18 +53,8 @@ it.each<readonly [string, () => unknown]>([
   ['"operatorPaths"', () => server({ operatorPath: "/admin" })],
   ['"tls.authority"', () => server({ tls: { ...pem, ca: "" } })],
   ['"token" is not set', () => node({ SYNOD_TOKN: secret })],
-  ['"token" is not set', () => node({ SYNDO_TOKEN: secret })],
   ['"token" is not set', () => node({ synod_token: secret })],
-  ['"token" is not set', () => node({ SYNOD_TOKEN_FILE: "/token" })],
   ['"operatorToken" is not set', () => node({ SYNOD_TOKEN: secret, SYNOD_OPERATORTOKEN: secret })],
-  ['"peerCertificate" is not set', () => node({ SYNOD_PEER_CERT: "a.pem" })],
-  ['"allowedClients" is not set', () => node({ SYNOD_ALLOW_CLIENTS: "keys.json" })],
-  ['"operatorToken" is not set', () => node({ SYNOD_TOKEN: secret, SYNOD_OP_TOKEN: secret })],
-  ['"clientCertificate" is not set', () => node({ SYNOD_TLS_CERT: "a.pem" })],
-  ['"clientKey" is not set', () => node({ SYNOD_TLS_KEY: "a.key" })],
-  ["pass the file by --config", () => node({ SYNOD_CONFIG: "synod.toml" })],
-  ["as SYNOD_TOKEN", () => served({ token: secret })],
-  ["as SYNOD_TOKEN", () => served({ settings: { token: secret } })],
   ["rpcs.middleware", () => service({ middleware: [] })],
   ['"watchMiddleware"', () => service({ watchMiddlewares: [] })],
   ['"topics"', () => service({ topic: () => [] })],
@@ -100,3 +83,22 @@ it.each<() => unknown>([
   () => service({ topic: "orders", title: "The shop" }),
   () => model({ title: "mine", faults: {}, fault: "none" }),
 ])("%#: harmless names are accepted", async (call) => expect(await outcomeOf(call)).not.toMatch(/no option|no setting/))
+
+it.each([
+  ["SYNO_PASSWORD", "use SYNOD_TOKEN"],
+  ["SYNO_TOKEN", "use SYNOD_TOKEN"],
+  ["SYNDO_TOKEN", "use SYNOD_TOKEN"],
+  ["SYNOD_TOKENS", "use SYNOD_TOKEN"],
+  ["SYNOD_TOKEN_TTL", "use SYNOD_TOKEN"],
+  ["SYNOD_TOKEN_FILE", "use SYNOD_TOKEN"],
+  ["SYNOD_PEER_CERT", "use SYNOD_PEER_CERTIFICATE"],
+  ["SYNOD_ALLOW_CLIENTS", "use SYNOD_ALLOWED_CLIENTS"],
+  ["SYNOD_OP_TOKEN", "use SYNOD_OPERATOR_TOKEN"],
+  ["SYNOD_TLS_CERT", "use SYNOD_CLIENT_CERTIFICATE"],
+  ["SYNOD_TLS_KEY", "use SYNOD_CLIENT_KEY"],
+  ["SYNOD_CONFIG", "by --config"],
+])("%s may belong to another program, so it only causes a warning", async (variable, cure) => {
+  const environment = { [variable]: secret }
+  const given = await Effect.runPromise(node(environment))
+  expect(doubtsAbout({ flags: {}, environment }, given)).toEqual([expect.stringMatching(`${variable} .*${cure}`)])
+})

@@ -7,7 +7,7 @@ import { isUtf8 } from "node:buffer"
 import { Config, ConfigProvider, Effect, FileSystem, Record, Redacted, Result, Schema, Struct } from "effect"
 import * as Toml from "effect/encoding/Toml"
 import { problemOf } from "../../internal/files.ts"
-import { isOneTypoApart, meantBy } from "../../internal/options.ts"
+import { isOneTypoApart, meantBy, misspells } from "../../internal/options.ts"
 import { textsIn } from "../../internal/proc.ts"
 import { lineAt, notUtf8, oddCharacterIn, readText, type Text } from "../../internal/text.ts"
 import type { Member } from "./Member.ts"
@@ -135,20 +135,45 @@ export const guarding: ReadonlySet<string> = new Set<keyof Settings>([
 /** Variables of clients, which a node may find in its environment too. */
 const ofClients = ["nodes", "authority", "keys", "signingKey", "fencingToken"]
 
-/** Fails if a variable seems to stand for such a setting, and that is not given. Other programs may have variables with our prefix. */
-const refuseMisspelled = Effect.fnUntraced(function* (environment: Sources["environment"], given: Given) {
+/** A variable that is no setting, but seems to stand for one that guards the node and is not given. */
+interface Lookalike {
+  readonly variable: string
+  readonly meant: string
+  /** Otherwise it may belong to another program, or to the user's own. */
+  readonly isMisspelled: boolean
+}
+
+const lookalikesIn = (environment: Sources["environment"], given: Given): ReadonlyArray<Lookalike> => {
   const known = [...names, ...ofClients]
   const variables = new Set(known.map(variableOf))
-  for (const variable of Object.keys(environment).filter((variable) => !variables.has(variable))) {
+  return Object.keys(environment).filter((variable) => !variables.has(variable)).flatMap((variable) => {
     const [, prefix = "", rest = ""] = /^(synod|[^_]*)_*(.*)$/is.exec(variable) ?? []
     const meant = isOneTypoApart(prefix.toUpperCase(), "SYNOD") ? meantBy(rest, known) : undefined
-    if (meant === undefined || !guarding.has(meant) || given[meant] !== undefined) continue
-    return yield* invalid(
+    if (meant === undefined || !guarding.has(meant) || given[meant] !== undefined) return []
+    const isExtended = variable.startsWith(variableOf(meant))
+    return [{
+      variable,
       meant,
-      `the variable ${variable} is no setting, and "${meant}" is not set: correct its name, or remove it`,
-    )
-  }
-})
+      isMisspelled: prefix.toUpperCase() === "SYNOD" && misspells(rest, meant) && !isExtended,
+    }]
+  })
+}
+
+const problemWith = ({ meant, variable }: Lookalike): string =>
+  `the variable ${variable} is no setting, and "${meant}" is not set`
+
+/** Warnings about variables that may have been meant as settings. */
+export const doubtsAbout = ({ environment, file }: Sources, given: Given): ReadonlyArray<string> => {
+  const unread = Object.keys(environment).filter((name) => file === undefined && /^SYNOD_CONFIG(_FILE)?$/.test(name))
+  return [
+    ...lookalikesIn(environment, given).map((one) =>
+      `${problemWith(one)}: if you meant that, use ${variableOf(one.meant)}`
+    ),
+    ...unread.map((name) =>
+      `the variable ${name} is no setting: if it names a file of settings, pass that by --config`
+    ),
+  ]
+}
 
 export interface Sources {
   /** The given flags, by name of the setting. */
@@ -170,12 +195,9 @@ export const gather: (
   function* ({ environment, file, flags }) {
     const filed = file === undefined ? {} : yield* readSettingsFile(file)
     const given = { ...filed, ...yield* fromEnvironment(environment), ...flags }
-    yield* refuseMisspelled(environment, given)
-    const unread = file === undefined
-      ? Object.keys(environment).find((name) => /^SYNOD_CONFIG(_FILE)?$/.test(name))
-      : undefined
-    if (unread !== undefined) {
-      return yield* invalid("config", `the variable ${unread} is no setting: pass the file by --config`)
+    const misspelled = lookalikesIn(environment, given).find(({ isMisspelled }) => isMisspelled)
+    if (misspelled !== undefined) {
+      return yield* invalid(misspelled.meant, `${problemWith(misspelled)}: correct its name, or remove it`)
     }
     return given
   },
