@@ -3,34 +3,10 @@
  *
  * @module
  */
-import { Effect, type Fiber, Scheduler } from "effect"
+import { Effect } from "effect"
 import { builtin, hasBuiltins } from "../internal/builtin.ts"
 import { keepsSuspensions, releaseSuspensions } from "../internal/private/deno.ts"
-
-/** Releases a fiber's suspensions whenever it resumes, and before it has to yield. */
-class ReleasingScheduler extends Scheduler.MixedScheduler {
-  override shouldYield(fiber: Fiber.Fiber<unknown, unknown>): boolean {
-    const mustYield = super.shouldYield(fiber)
-    if (mustYield || fiber.currentOpCount === 1) releaseSuspensions()
-    return mustYield
-  }
-}
-
-/**
- * Keeps the fiber of an effect, and its forks, from growing with each suspension, as they would on Deno. Fibers that use a
- * client or run on a node do not need it. It does nothing under a scheduler of another class than Effect's, as in a simulation.
- */
-export const inFlatMemory = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
-  !keepsSuspensions
-    ? effect
-    : Effect.flatMap(Scheduler.Scheduler, (own) =>
-      own instanceof Scheduler.MixedScheduler && own.constructor === Scheduler.MixedScheduler
-        ? Effect.provideService(
-          effect,
-          Scheduler.Scheduler,
-          new ReleasingScheduler(own.executionMode, own.setImmediate),
-        )
-        : effect)
+import { fiberResource } from "../internal/private/effect.ts"
 
 const prototype = hasBuiltins ? builtin("node:async_hooks").AsyncResource.prototype : undefined
 
@@ -39,6 +15,29 @@ const runInPlace = <This, Args extends Array<unknown>, A>(
   self?: This,
   ...args: Args
 ): A => Reflect.apply(run, self, args)
+
+let isReleasing = false
+
+/** From now on, each fiber of this process frees its last suspension as it resumes. The resources of other code stay as they are. */
+const releaseAllSuspensions = (): void => {
+  if (isReleasing || !keepsSuspensions || prototype === undefined || prototype.runInAsyncScope === runInPlace) return
+  isReleasing = true
+  const { runInAsyncScope } = prototype
+  prototype.runInAsyncScope = function (this: object, run, self, ...args) {
+    if (Reflect.get(this, "type") !== fiberResource) return Reflect.apply(runInAsyncScope, this, [run, self, ...args])
+    return Reflect.apply(runInAsyncScope, this, [() => {
+      releaseSuspensions()
+      return runInPlace(run, self, ...args)
+    }])
+  }
+}
+
+/**
+ * Keeps the fibers of this process from growing with each suspension, as they would on Deno, and then runs an effect. A program
+ * that has made a client or a node does not need it.
+ */
+export const inFlatMemory = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
+  Effect.andThen(Effect.sync(releaseAllSuspensions), effect)
 
 /** Runs `body`, which must be synchronous, while `AsyncResource` does not switch contexts. */
 export const withoutAsyncContext = <A>(body: () => A): A => {

@@ -1,7 +1,8 @@
-/** Prints the private parts that differ in this Effect, and the outcome of three transactions whose resolvers share a batch. */
+/** Prints the private parts that differ in this Effect, and the outcome of four transactions whose resolvers share a batch. */
 import { Cause, Effect, Exit, Request, RequestResolver } from "effect"
 import { KeyValue, Transaction } from "../../src/mod.ts"
 import { TestCluster } from "../../src/testing/cluster/TestCluster.ts"
+import { early } from "./earlyResolver.ts"
 import { privateParts } from "./privateParts.ts"
 
 const changed: Array<string> = []
@@ -13,9 +14,10 @@ interface Put extends Request.Request<unknown, unknown> {
 
 const use = Effect.gen(function* () {
   const store = yield* KeyValue.client
-  const unwrapped = RequestResolver.make<Put>((entries) =>
+  const runAll: RequestResolver.RequestResolver<Put>["runAll"] = (entries) =>
     Effect.forEach(entries, (entry) => Request.completeEffect(entry, store.Put({ key: entry.request.key, value: "" })))
-  ).pipe(RequestResolver.setDelay(10))
+  const usual = RequestResolver.make(runAll).pipe(RequestResolver.setDelay(10))
+  const unwrapped = early(usual, runAll)
   /** A plain caller and a transaction that fails share a batch. Returns how the transaction has ended. */
   const share = Effect.fnUntraced(function* (resolver: typeof unwrapped, name: string, plainAfterMs: number) {
     const put = (key: string) => Effect.request(Request.of<Put>()({ key: `${name}/${key}` }), resolver)
@@ -25,6 +27,7 @@ const use = Effect.gen(function* () {
     return exit !== undefined && Exit.isFailure(exit) ? String(Cause.squash(exit.cause)) : "committed"
   })
   const ends = [
+    yield* share(usual, "usual", 0),
     yield* share(Transaction.resolver(unwrapped), "wrapped", 0),
     yield* share(unwrapped, "joined", 0),
     yield* share(unwrapped, "begun", 2),

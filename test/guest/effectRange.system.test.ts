@@ -29,7 +29,11 @@ it.each([...ends])("on Effect %s, the private parts hold, and no batch escapes a
   const { npm } = read(`${directory}/deno.lock`)
   expect(Object.keys(npm).filter((name) => name.startsWith("effect@"))).toEqual([`effect@${effect}`])
   const refused = expect.stringContaining("wrap the resolver in Transaction.resolver")
-  expect(JSON.parse(out)).toEqual({ changed: [], ends: ["failed", refused, refused], keys: ["wrapped/plain"] })
+  expect(JSON.parse(out)).toEqual({
+    changed: [],
+    ends: ["failed", "failed", refused, refused],
+    keys: ["usual/plain", "wrapped/plain"],
+  })
   // Without supervisors, Synod cannot watch the forks of a transaction.
   expect(err.includes("Upgrade to Effect 4.2")).toBe(effect.startsWith("4.1."))
 })

@@ -31,7 +31,7 @@ import { wrapEmitters, wrapTimers } from "../../src/internal/private/denoCallbac
 import * as Private from "../../src/internal/private/effect.ts"
 import { runMicrotasks } from "../../src/internal/private/runMicrotasks.ts"
 import { within } from "../../src/internal/time/timeLimit.ts"
-import { nameOf } from "../../src/model/storable/collections.ts"
+import { nameOf } from "../../src/model/storable/declarations.ts"
 
 const numbers = Array.from({ length: 2000 }, (_, at) => at)
 
@@ -132,8 +132,29 @@ export const privateParts: Record<string, () => unknown> = {
     assert.equal(Effect.runSync(Effect.flip(at(1))).value, "mapped")
     assert.deepEqual(seen, ["tap", 1, "while", "other", "other", "other"])
   },
-  "Effect: the type of a fiber's AsyncResource": async () =>
-    assert.equal(await afterSuspension(() => Reflect.get(executionAsyncResource(), "type")), Private.fiberResource),
+  "Effect: the type of a fiber's AsyncResource": async () => {
+    // Once this process has made a client, a fiber no longer shows its resource.
+    const [{ prototype }, types] = [AsyncResource, new Set<unknown>()]
+    const { runInAsyncScope } = prototype
+    prototype.runInAsyncScope = function (...args) {
+      types.add(Reflect.get(this, "type"))
+      return Reflect.apply(runInAsyncScope, this, args)
+    }
+    await afterSuspension(() => {}).finally(() => prototype.runInAsyncScope = runInAsyncScope)
+    assert(types.has(Private.fiberResource))
+  },
+  "Effect: the constructor of resolvers": () => {
+    const prototype = Object.getPrototypeOf(RequestResolver.make(() => Effect.void))
+    const [before, assigned] = [Object.getOwnPropertyDescriptors(prototype), new Array<string>()]
+    Private.wrapResolvers({
+      preCheck: (given) => (assigned.push("preCheck"), given),
+      runAll: (given) => (assigned.push("runAll"), given),
+    })
+    RequestResolver.make(() => Effect.void)
+    for (const name of assigned) Reflect.deleteProperty(prototype, name)
+    Object.defineProperties(prototype, before)
+    assert.deepEqual(assigned, ["preCheck", "runAll"])
+  },
   "Effect: the stack of a batch": async () =>
     assert.deepEqual(await inBatch((...both) => both.map(Private.runsBatch)), [true, false]),
   "Effect: the stack of a fiber that waits for a batch": async () => {
@@ -255,7 +276,5 @@ export const privateParts: Record<string, () => unknown> = {
     const afterRelease =
       () => (releaseSuspensions(), [executionAsyncResource() instanceof AsyncResource, storage.getStore()])
     assert.deepEqual(await storage.run("kept", () => afterSuspension(afterRelease)), [false, "kept"])
-    // The resources of other code stay.
-    assert.deepEqual(new AsyncResource("Other").runInAsyncScope(afterRelease), [true, undefined])
   },
 }

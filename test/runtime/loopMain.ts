@@ -1,6 +1,6 @@
 /** Runs loops that suspend in each round. Prints how much the heap grows per round, and what `AsyncLocalStorage` holds. */
 import { AsyncLocalStorage } from "node:async_hooks"
-import { Deferred, Effect, Layer, Stream } from "effect"
+import { Deferred, Effect, Fiber, Layer, Stream } from "effect"
 import { inFlatMemory } from "../../src/mod.ts"
 import { ReplicatedClient } from "../../src/replicated/client/ReplicatedClient.ts"
 import type { ReplicaService } from "../../src/replicated/wire/Connection.ts"
@@ -59,6 +59,9 @@ const ofSingleton = Effect.flatMap(Deferred.make<unknown, unknown>(), (done) => 
 
 const loops = {
   withoutSynod: measure(Effect.yieldNow),
+  beside: ofClient(() =>
+    Effect.flatMap(Effect.forkChild(measure(Effect.promise(() => Promise.resolve()))), Fiber.join)
+  ),
   wrapped: inFlatMemory(measure(Effect.yieldNow)),
   calls: ofClient(({ query }) => measure(query({ service: "Any", procedure: "Get", payload: null }, "stale"))),
   watch: ofClient(({ watch }) =>
@@ -68,5 +71,8 @@ const loops = {
 }
 
 const results: Record<string, unknown> = {}
-for (const [name, loop] of Object.entries(loops)) results[name] = await storage.run(name, () => Effect.runPromise(loop))
+// The first cure would serve all later loops, so each has a process of its own.
+for (const name of ["withoutSynod", Deno.args[2] as keyof typeof loops] as const) {
+  results[name] = await storage.run(name, () => Effect.runPromise(loops[name]))
+}
 console.log(JSON.stringify(results))

@@ -4,7 +4,6 @@
  * @module
  */
 import { builtin } from "../builtin.ts"
-import { fiberResource } from "./effect.ts"
 
 /** The values of all asynchronous variables. One of them is the resource whose scope the program is in. */
 type Variables = Record<string, unknown>
@@ -35,16 +34,14 @@ const key = read && keyOfResource(read)
 export const keepsSuspensions: boolean = key !== undefined
 
 /**
- * Frees the memory of the running fiber's earlier suspensions.
+ * Frees the memory of a fiber's earlier suspensions. Call it right after the fiber has resumed.
  *
  * Each time a fiber suspends, Effect creates an `AsyncResource` to resume it in the same context. On Deno 2.9.6 each
  * resource keeps alive the one in whose scope it was made. So a fiber keeps all of them for as long as it lives: 450 bytes
  * per suspension, measured. This breaks the chain. The fiber keeps what `AsyncLocalStorage` holds.
  */
 export const releaseSuspensions = (): void => {
-  if (key === undefined) return
   const variables = read?.()
-  if (variables?.[key] === undefined) return
   // Deno has copied the variables for the scope of this resource, so no other code sees the change.
-  if (Reflect.get(hooks.executionAsyncResource(), "type") === fiberResource) variables[key] = undefined
+  if (key !== undefined && variables !== undefined) variables[key] = undefined
 }

@@ -148,6 +148,32 @@ export const mayBeInBatch = ({ context }: AnyFiber): boolean => context.mapUnsaf
 export const startsBatch = (fiber: AnyFiber, starter: AnyFiber | undefined): boolean =>
   starter !== undefined && starter.context !== fiber.context && mayBeInBatch(fiber)
 
+type Resolver = RequestResolver.RequestResolver<Request.Any>
+
+/** How to wrap two functions of a resolver. */
+type Wrappers = { readonly [Name in "preCheck" | "runAll"]: (given: Resolver[Name], self: Resolver) => Resolver[Name] }
+
+/**
+ * Wraps them in each resolver that is created from now on. Only a resolver sees who shares a batch, and Effect has no hook for
+ * that. But its constructors assign the functions to objects of one prototype, so setters there can wrap them.
+ */
+export const wrapResolvers = (wrappers: Wrappers): void => {
+  const prototype: object = Object.getPrototypeOf(RequestResolver.make(() => Effect.void))
+  const intercept = <Name extends keyof Wrappers>(name: Name) => {
+    // Another copy of Synod may have been here first.
+    const earlier: ((given: unknown) => void) | undefined = Object.getOwnPropertyDescriptor(prototype, name)?.set
+    function set(this: Resolver, given: Resolver[Name]): void {
+      earlier?.call(this, given)
+      const value = wrappers[name](earlier === undefined ? given : this[name], this)
+      Object.defineProperty(this, name, { value, configurable: true, enumerable: true, writable: true })
+    }
+    Reflect.defineProperty(prototype, name, { configurable: true, set })
+  }
+  if (prototype === Object.prototype) return
+  intercept("preCheck")
+  intercept("runAll")
+}
+
 /** Changes the context of a fiber that has not run yet. */
 export const provideToFiber = <I, S>(fiber: AnyFiber, key: Context.Key<I, S>, service: S): void =>
   fiber.setContext(Context.add(fiber.context, key, service))

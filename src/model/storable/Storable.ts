@@ -14,7 +14,8 @@ import { unshared } from "../../internal/unshared.ts"
 import { type Definition, definitionOf } from "../table/Definition.ts"
 import { compare } from "../table/Key.ts"
 import { TableValue } from "../table/value.ts"
-import { fieldsOfClass, isAnyJson, kindOf, sourceOf } from "./collections.ts"
+import { kindOf } from "./collections.ts"
+import { fieldsOfClass, isAnyJson, sourceOf } from "./declarations.ts"
 import {
   freeze,
   isData,

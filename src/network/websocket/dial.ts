@@ -8,7 +8,6 @@
  */
 import { checkServerIdentity } from "node:tls"
 import { Clock, Effect, Metric, Schedule, type Scope } from "effect"
-import { releaseSuspensions } from "../../internal/private/deno.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { Timers } from "../../internal/time/Timers.ts"
 import type { NodeId } from "../../model/NodeId.ts"
@@ -177,7 +176,6 @@ export const dial: (
   while (true) {
     const pause = yield* Schedule.toStepWithSleep(backoff(settings))
     while (!(yield* Effect.isSuccess(attempt))) {
-      releaseSuspensions()
       yield* Effect.raceFirst(Effect.ignore(pause(undefined)), peer.untilSeen)
     }
   }

@@ -21,7 +21,6 @@ import {
 } from "effect"
 import { once } from "../../internal/memoize.ts"
 import { checkOptions, type Forms } from "../../internal/options.ts"
-import { releaseSuspensions } from "../../internal/private/deno.ts"
 import { Deadlines } from "../../internal/time/Deadlines.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { Timers } from "../../internal/time/Timers.ts"
@@ -274,13 +273,11 @@ const requestsTo = (
     call: (procedure) =>
       Effect.callback((resume) => {
         if (isClosed) return resume(closed)
-        releaseSuspensions()
         return new PendingCall(procedure, laneOf(procedure, calls), resume).enter()
       }),
     query: (procedure, consistency) =>
       Effect.callback((resume) => {
         if (isClosed) return resume(closed)
-        releaseSuspensions()
         const lane = laneOf(procedure, consistency === "stale" ? staleQueries : queries)
         return new PendingQuery(procedure, consistency, lane, resume).enter()
       }),

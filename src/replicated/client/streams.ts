@@ -4,7 +4,6 @@
  * @module
  */
 import { type Array as Arr, Effect, Stream } from "effect"
-import { releaseSuspensions } from "../../internal/private/deno.ts"
 import type { Timers } from "../../internal/time/Timers.ts"
 import type { Unavailable } from "./errors.ts"
 import { warnAfterMs } from "./limits.ts"
@@ -18,8 +17,6 @@ interface Source<A, E> extends OpenStream {
   readonly read: Effect.Effect<Arr.NonEmptyReadonlyArray<A>, E>
   readonly end: () => void
 }
-
-const release = Effect.sync(releaseSuspensions)
 
 /** Makes a source whenever the stream is run, and ends it with the stream. In between, the source is in `open`. */
 export const streamOf = <A, E, S>(
@@ -38,7 +35,7 @@ export const streamOf = <A, E, S>(
       open.delete(source)
       source.end()
     }))
-  return Stream.unwrap(Effect.map(scoped, ({ read }) => Stream.fromPull(Effect.succeed(Effect.andThen(release, read)))))
+  return Stream.unwrap(Effect.map(scoped, ({ read }) => Stream.fromPull(Effect.succeed(read))))
 }
 
 /** Streams have no timeout, so this tells of those that wait long. It warns once, until none of them waits. */

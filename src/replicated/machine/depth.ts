@@ -7,7 +7,7 @@
 import { type Schema, SchemaAST } from "effect"
 import { memoize } from "effect/Function"
 import { nestsAtMost } from "../../model/Json.ts"
-import { isAnyJson, nameOf } from "../../model/storable/collections.ts"
+import { isAnyJson, nameOf } from "../../model/storable/declarations.ts"
 import { NotStorable } from "../../model/storable/freeze.ts"
 import { definitionOf } from "../../model/table/Definition.ts"
 import { Rows, type Stored } from "../../model/table/Rows.ts"

@@ -1,8 +1,10 @@
 /** Calls that other fibers make for a transaction. */
 import { describe, expect, it } from "@effect/vitest"
 import { Cause, Effect, Exit, Fiber, Logger, Request, RequestResolver, Scheduler } from "effect"
+import { runsBatch } from "../../../src/internal/private/effect.ts"
 import { type ReplicatedClient, Transaction } from "../../../src/mod.ts"
 import { TestCluster } from "../../../src/testing/mod.ts"
+import { early } from "../../guest/earlyResolver.ts"
 import { Bank } from "./services.ts"
 
 interface Stage {
@@ -79,18 +81,20 @@ describe("a resolver", () => {
   const ask = (resolver: Resolver, name: string) => Effect.request(Request.of<Named>()({ name }), resolver)
   const serving = (call: Stage["pay"]): Resolver["runAll"] => (entries) =>
     Effect.forEach(entries, (entry) => Request.completeEffect(entry, call(entry.request.name)), { discard: true })
-  const batching = (call: Stage["pay"]): Resolver => RequestResolver.make(serving(call)).pipe(unhurried)
   const unhurried = RequestResolver.setDelay("10 millis")
+  const usual = (runAll: Resolver["runAll"]): Resolver => unhurried(RequestResolver.make(runAll))
 
-  const [split, ofTwo] = [Transaction.resolver, RequestResolver.batchN(2)]
+  // The resolvers from here on are like those that were created before Synod was imported.
+  const batching = (call: Stage["pay"]): Resolver => early(usual(serving(call)), serving(call))
+  const ofTwo = (resolver: Resolver) => early(RequestResolver.batchN(resolver, 2), resolver.runAll)
+  const split = Transaction.resolver
 
   /** Makes the calls in forks, and answers only when all have ended. */
-  const forking = (call: Stage["pay"]): Resolver =>
-    RequestResolver.make<Named>((entries) =>
-      Effect.forEach(entries, ({ request }) => call(request.name), { concurrency: "unbounded" }).pipe(
-        Effect.map((answers) => entries.forEach((entry, at) => entry.completeUnsafe(Exit.succeed(answers[at])))),
-      )
-    ).pipe(unhurried)
+  const inForks = (call: Stage["pay"]): Resolver["runAll"] => (entries) =>
+    Effect.forEach(entries, ({ request }) => call(request.name), { concurrency: "unbounded" }).pipe(
+      Effect.map((answers) => entries.forEach((entry, at) => entry.completeUnsafe(Exit.succeed(answers[at])))),
+    )
+  const forking = (call: Stage["pay"]): Resolver => early(usual(inForks(call)), inForks(call))
 
   /** One batch with the requests of these callers, in this order. */
   const share = (resolver: Resolver, ...callers: ReadonlyArray<"plain" | "commits" | "fails">) => {
@@ -108,8 +112,11 @@ describe("a resolver", () => {
       const each = RequestResolver.fromEffect<Named>(({ request }) => pay(request.name))
       for (
         const resolver of [
+          usual(serving(pay)),
+          usual(inForks(pay)),
+          RequestResolver.batchN(usual(inForks(pay)), 2),
           split(batching(pay)),
-          ofTwo(split(batching(pay))),
+          RequestResolver.batchN(split(batching(pay)), 2),
           split(forking(pay)),
           split(unhurried(each)),
           // It runs each request in the context of its caller.
@@ -144,7 +151,18 @@ describe("a resolver", () => {
     expect(yield* paid).toEqual([])
   })
 
-  describe("that is not wrapped", () => {
+  test(
+    "runs a plain batch in that batch's own fiber, while a transaction waits for another",
+    function* ({ paid, pay }) {
+      const isOwn: Array<boolean> = []
+      const noting = (name: string) => Effect.withFiber((fiber) => (isOwn.push(runsBatch(fiber)), pay(name)))
+      const slow = usual(serving((name) => Effect.delay(pay(name), 100)))
+      yield* Effect.all([Transaction.run(ask(slow, "ada")), ask(usual(serving(noting)), "bob")], { concurrency: 2 })
+      expect([yield* paid, isOwn]).toEqual([["ada", "bob"], [true]])
+    },
+  )
+
+  describe("that is older than the import of Synod, and not wrapped", () => {
     test("cannot write in a batch that a transaction has begun, or has joined", function* ({ paid, pay }) {
       for (const resolver of [batching(pay), ofTwo(batching(pay))]) {
         const exits = [...yield* share(resolver, "fails", "plain"), ...yield* share(resolver, "plain", "fails")]

@@ -31,6 +31,9 @@ export const IsPlaced: Context.Reference<boolean> = Context.Reference("@synod/sy
 
 type AnyFiber = Fiber.Fiber<unknown, unknown>
 
+/** The fibers of batches that are known to serve no transaction. */
+export const plainBatches: WeakSet<AnyFiber> = new WeakSet()
+
 /** Watches the fibers of an attempt. */
 export interface Watcher {
   /** The attempt as the batch of a resolver sees it, if the attempt has begun that batch. */
@@ -121,16 +124,18 @@ export const inTransaction = <A, E>(
 ): Effect.Effect<A, E> => {
   const transaction = fiber.getRef(Current)
   if (open.size === 0) return call(procedure, transaction)
+  const isPlain = plainBatches.has(fiber)
+  const isUnsplit = !isPlain && runsBatch(fiber)
   if (transaction !== undefined) {
-    return call(procedure, runsBatch(fiber) ? open.get(transaction)?.forBatch ?? transaction : transaction)
+    return call(procedure, isUnsplit ? open.get(transaction)?.forBatch ?? transaction : transaction)
   }
   const wouldEscape = (watcher: Watcher) => !(isReadOnly && watcher.noticesReads) && watcher.mayAwaitBatch()
-  if (runsBatch(fiber) && open.values().some(wouldEscape)) return Effect.die(outsideAny(procedure))
+  if (isUnsplit && open.values().some(wouldEscape)) return Effect.die(outsideAny(procedure))
   const outside = () => {
     outsideCalls.note(fiber, procedure)
     return call(procedure, undefined)
   }
-  if (isReadOnly || !mayBeInBatch(fiber) || fiber.getRef(IsPlaced)) return outside()
+  if (isReadOnly || isPlain || !mayBeInBatch(fiber) || fiber.getRef(IsPlaced)) return outside()
   const inTurn = () => {
     const requests = [...open.values()].flatMap((watcher) => watcher.unsplitRequests())
     return requests.length === 0 ? outside() : Effect.flatMap(afterRequests(requests, procedure), outside)

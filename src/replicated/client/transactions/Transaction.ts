@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { Clock, Duration, Effect, Exit, Formatter, Function, type Request, RequestResolver } from "effect"
+import { Clock, Duration, Effect, Exit, Formatter, Function, type Request, type RequestResolver } from "effect"
 import { checkOptions } from "../../../internal/options.ts"
 import { monotonicMs } from "../../../internal/time/monotonicMs.ts"
 import { maxAttemptMs } from "../../wire/limits.ts"
@@ -135,13 +135,15 @@ export const outside = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<
   Batches.place(effect, undefined)
 
 /**
- * Makes a resolver split each batch by the transactions of its callers, and run each part in its own. In a program with
- * transactions, every resolver that calls a service needs this. Effect would run the whole batch as its first caller.
+ * Makes a resolver split each batch by the transactions of its callers, and run each part in its own. Only a resolver that was
+ * created before Synod was imported needs this: later ones do it by themselves.
  */
 export const resolver = <A extends Request.Any>(
   self: RequestResolver.RequestResolver<A>,
-): RequestResolver.RequestResolver<A> =>
-  RequestResolver.makeWith({ ...self, preCheck: Batches.noting(self), runAll: Batches.split(self.runAll.bind(self)) })
+): RequestResolver.RequestResolver<A> => Batches.splitting(self)
+
+// Programs create their resolvers before their first transaction.
+Batches.splitAll()
 
 /** The transactions that are open in a cluster, and its commits that other clusters have yet to finish. */
 export const list: Effect.Effect<ReadonlyArray<Listed>, QueryError, ReplicatedClient> = ReplicatedClient.use(

@@ -4,10 +4,10 @@
  *
  * @module
  */
-import { Array as Arr, Context, Effect, Exit, Fiber, type Request, type RequestResolver } from "effect"
+import { Array as Arr, Context, Effect, Exit, Fiber, type Request, RequestResolver } from "effect"
 import { violated } from "../../../internal/invariant.ts"
-import { mayBeInBatch, runsBatch } from "../../../internal/private/effect.ts"
-import { Current, type Enclosing, IsPlaced } from "./Current.ts"
+import { mayBeInBatch, runsBatch, wrapResolvers } from "../../../internal/private/effect.ts"
+import { Current, type Enclosing, IsPlaced, plainBatches } from "./Current.ts"
 
 type Resolver<A extends Request.Any> = RequestResolver.RequestResolver<A>
 
@@ -31,14 +31,14 @@ export const place = <A, E, R>(
 export const askersOfSplit: WeakSet<object> = new WeakSet()
 
 /** Notes the fiber that makes a request. */
-export const noting = <A extends Request.Any>(self: Resolver<A>): Resolver<A>["preCheck"] => (entry) => {
+const noting = <A extends Request.Any>(preCheck: Resolver<A>["preCheck"]): Resolver<A>["preCheck"] => (entry) => {
   const fiber = Fiber.getCurrent()
   if (fiber !== undefined) askersOfSplit.add(fiber)
-  return self.preCheck === undefined || self.preCheck(entry)
+  return preCheck === undefined || preCheck(entry)
 }
 
-/** Runs each part of a batch in its own transaction. The failure of one part leaves the others alone. */
-export const split = <A extends Request.Any>(runAll: Resolver<A>["runAll"]): Resolver<A>["runAll"] => {
+/** Runs each part of a batch in its own transaction. The failure of one part leaves the others alone. A plain batch runs as it is. */
+const split = <A extends Request.Any>(runAll: Resolver<A>["runAll"]): Resolver<A>["runAll"] => {
   const runPart = (entries: Array<Request.Entry<A>>, key: unknown) =>
     Effect.catchCause(
       Effect.suspend(() =>
@@ -47,9 +47,13 @@ export const split = <A extends Request.Any>(runAll: Resolver<A>["runAll"]): Res
       (cause) => Effect.sync(() => entries.forEach((entry) => entry.completeUnsafe(Exit.failCause(cause)))),
     )
   return (all, key) =>
-    Effect.suspend(() => {
+    Effect.withFiber((fiber) => {
       if (placed.has(all[0])) return runAll(all, key)
       for (const entry of all) placed.add(entry)
+      if (fiber.getRef(Current) === undefined && all.every((entry) => transactionOf(entry) === undefined)) {
+        plainBatches.add(fiber)
+        return runAll(all, key)
+      }
       return Effect.forEach(
         Map.groupBy(all, transactionOf),
         ([transaction, entries]) => place(runPart(entries, key), transaction),
@@ -57,3 +61,18 @@ export const split = <A extends Request.Any>(runAll: Resolver<A>["runAll"]): Res
       )
     })
 }
+
+/** A resolver that splits its batches. */
+export const splitting = <A extends Request.Any>(self: Resolver<A>): Resolver<A> =>
+  RequestResolver.makeWith({
+    ...self,
+    preCheck: noting(self.preCheck?.bind(self)),
+    runAll: split(self.runAll.bind(self)),
+  })
+
+/** Makes every resolver that is created from now on split its batches. `Fibers` watches for the earlier ones. */
+export const splitAll = (): void =>
+  wrapResolvers({
+    preCheck: (preCheck, self) => noting(preCheck?.bind(self)),
+    runAll: (runAll, self) => split(runAll.bind(self)),
+  })

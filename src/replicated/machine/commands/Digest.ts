@@ -9,7 +9,8 @@
  */
 import { Chunk, Equal, Option, Predicate, Schema, SchemaAST } from "effect"
 import { chain, mix, ofText, weight } from "../../../model/hash.ts"
-import { fieldsOfClass, isAnyJson, type Kind, kindOf, nameOf } from "../../../model/storable/collections.ts"
+import { type Kind, kindOf } from "../../../model/storable/collections.ts"
+import { fieldsOfClass, isAnyJson, nameOf } from "../../../model/storable/declarations.ts"
 import { isObject } from "../../../model/storable/freeze.ts"
 import { fitsOf } from "../../../model/storable/Storable.ts"
 import { definitionOf } from "../../../model/table/Definition.ts"

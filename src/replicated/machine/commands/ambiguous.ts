@@ -8,7 +8,7 @@
  */
 import { Cause, Equal, Exit, Schema, SchemaAST } from "effect"
 import { violated } from "../../../internal/invariant.ts"
-import { nameOf } from "../../../model/storable/collections.ts"
+import { nameOf } from "../../../model/storable/declarations.ts"
 import { hasRival } from "../../../model/storable/rivals.ts"
 import { definitionOf } from "../../../model/table/Definition.ts"
 import * as Exact from "../Exact.ts"

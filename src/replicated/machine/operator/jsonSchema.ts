@@ -5,7 +5,7 @@
  * @module
  */
 import { Schema, SchemaAST } from "effect"
-import { nameOf } from "../../../model/storable/collections.ts"
+import { nameOf } from "../../../model/storable/declarations.ts"
 import { schemaOf } from "../schemaParts.ts"
 
 type AST = SchemaAST.AST

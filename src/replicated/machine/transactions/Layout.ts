@@ -5,7 +5,7 @@
  */
 import { Equal, type Schema, SchemaAST } from "effect"
 import { once } from "../../../internal/memoize.ts"
-import { fieldsOfClass } from "../../../model/storable/collections.ts"
+import { fieldsOfClass } from "../../../model/storable/declarations.ts"
 import { isObject, isPlain, type Properties } from "../../../model/storable/freeze.ts"
 import * as Storable from "../../../model/storable/Storable.ts"
 import { type Definition, definitionOf } from "../../../model/table/Definition.ts"
