@@ -4,6 +4,7 @@
  * @module
  */
 import { type Context, Effect, Option, Record, Schema } from "effect"
+import type { Fields } from "../internal/functionText.ts"
 import { once } from "../internal/memoize.ts"
 import { violated } from "../internal/invariant.ts"
 import { messageOf } from "../internal/messageOf.ts"
@@ -11,6 +12,7 @@ import type { ActorKey, ActorKeys } from "../model/ActorKey.ts"
 import { contains, type Range } from "../model/Partition.ts"
 import * as Storable from "../model/storable/Storable.ts"
 import * as Table from "../model/Table.ts"
+import { codeOf, functionOf, wrappingCode } from "../model/table/Selector.ts"
 import { isMutable } from "../replicated/machine/codec/Codecs.ts"
 import { Provided, withoutMarks } from "../replicated/machine/Provided.ts"
 import type { ProvidedByKey } from "../replicated/machine/Service.ts"
@@ -25,7 +27,7 @@ import { isReplayed } from "./replayed.ts"
 import * as StoredCallers from "./StoredCallers.ts"
 import type { Worker } from "./jobs/Work.ts"
 import { type Draft, type Entry, type EntryKey, Outbox } from "./Outbox.ts"
-import { share, type Shared, type SharedTable, showing, type Wrapping, wrappingOf } from "./tables.ts"
+import { share, type Shared, type SharedTable, type StoredRow, type Wrapping, wrappingOf } from "./tables.ts"
 import type { StateIndexes } from "./types.ts"
 
 /** The part of the state that belongs to Synod. */
@@ -55,7 +57,7 @@ export interface Storage extends Pick<Any, "migrations"> {
   readonly state?: Schema.Codec<unknown, unknown>
   readonly initial?: unknown
   readonly tables?: { readonly [name: string]: Schema.Top }
-  readonly indexes?: StateIndexes<ActorKey, unknown>
+  readonly indexes?: { readonly [name: string]: Fields | StateIndexes<ActorKey, unknown>[string] }
   readonly provided?: object
 }
 
@@ -121,7 +123,11 @@ export class Type {
     this.provided = new Provided(provided, (schema) => SchemaCodec.make(schema), refuse)
     const actors = Table.schema(this.states.schema, {
       key: ({ actor }) => rowKeyOf(keys, actor),
-      indexes: Record.map(indexes, (keyOf) => showing(keyOf, (row) => keyOf(this.states.unwrap(row), row.actor))),
+      indexes: Record.map(indexes, (selector, index) => {
+        const what = `the index "${index}" of the actor "${name}"`
+        const keyOf = typeof selector === "function" ? selector : functionOf(selector, state.ast, what)
+        return wrappingCode("actor", codeOf(keyOf), (row: StoredRow) => keyOf(this.states.unwrap(row), row.actor))
+      }),
     })
     const message = `the key of "${name}" is now (${keys.shape}), but a key can never change; define another actor`
     const system = Schema.Struct({

@@ -8,10 +8,11 @@ import { Effect, Formatter, Iterable, Option, Predicate, Result, Schema, SchemaA
 import { checkOptions } from "../internal/options.ts"
 import type { ActorKey, ActorKeys } from "../model/ActorKey.ts"
 import * as Table from "../model/Table.ts"
-import type { KeyOf, Options } from "../model/table/Definition.ts"
+import type { IndexDefinition } from "../model/table/Definition.ts"
 import { type AnyRange, checked, compare, type Key, type Part, rangeForms } from "../model/table/Key.ts"
 import { pageOf } from "../model/table/paging.ts"
 import { definedBy } from "../model/table/schema.ts"
+import { wrappingCode } from "../model/table/Selector.ts"
 import type { TableValue } from "../model/table/value.ts"
 import type { OwnTable } from "./types.ts"
 
@@ -72,10 +73,6 @@ export const wrappingOf = ({ schema: actor }: ActorKeys, schema: Schema.Top, wha
   }
 }
 
-/** An index is rebuilt when the text of its function changes. So a wrapper must show the text of what it wraps. */
-export const showing = <F extends (row: StoredRow) => unknown>(inner: unknown, wrapper: F): F =>
-  Object.assign(wrapper, { toString: () => `actor, ${inner}` })
-
 type Parts = readonly [Part, ...Array<Part>]
 
 const within = (parts: Parts, key: Key): Parts =>
@@ -90,7 +87,7 @@ export interface Shared extends Wrapping {
 
 /** Throws if an actor cannot have such a table. */
 export const share = (keys: ActorKeys, own: Schema.Top, what: string): Shared => {
-  const { options } = definedBy(own)
+  const { indexes, keyOf, options } = definedBy(own)
   const row: unknown = Reflect.get(Object(Reflect.get(own, "from")), "value")
   if (!Schema.isSchema(row)) throw new TypeError(`${what} must come from Table.schema; use Migration.rows to change it`)
   const refused = (["due", "dueDate", "weight"] as const).find((option) => options[option] !== undefined)
@@ -99,21 +96,21 @@ export const share = (keys: ActorKeys, own: Schema.Top, what: string): Shared =>
     throw new TypeError(`${what} has the option "${refused}", which the tables of an actor lack; ${cure}`)
   }
   const wrapping = wrappingOf(keys, row, `a row of ${what}`)
-  const prefixed = (keyOf: KeyOf<unknown>) =>
-    showing(keyOf, (stored) => {
+  const prefixed = ({ code, keyOf }: IndexDefinition) =>
+    wrappingCode("actor", code, (stored: StoredRow) => {
       const key = keyOf(wrapping.unwrap(stored))
-      return key === null || key === undefined ? undefined : within(keys.partsOf(stored.actor), key)
+      return key === undefined ? undefined : within(keys.partsOf(stored.actor), key)
     })
-  const all = (indexes: Options["indexes"] = {}) =>
-    Object.fromEntries(Object.entries(indexes).map(([name, keyOf]) => [name, prefixed(keyOf)]))
+  const all = (areUnique: boolean) =>
+    Object.fromEntries(indexes.filter(({ isUnique }) => isUnique === areUnique).map((one) => [one.name, prefixed(one)]))
   const table = Table.schema(wrapping.schema, {
-    key: (stored): Key => within(keys.partsOf(stored.actor), options.key(wrapping.unwrap(stored))),
-    indexes: all(options.indexes),
-    unique: all(options.unique),
+    key: (stored): Key => within(keys.partsOf(stored.actor), keyOf(wrapping.unwrap(stored))),
+    indexes: all(false),
+    unique: all(true),
     protected: options.protected === true,
   })
   definedBy(table).ownerLength = Math.max(1, keys.fields.length)
-  return { ...wrapping, table, keyOf: options.key }
+  return { ...wrapping, table, keyOf }
 }
 
 /** The lowest string above all that begin with a prefix; `undefined` if there is none. */

@@ -9,6 +9,7 @@ import type * as RpcGroup from "effect/rpc/RpcGroup"
 import type * as RpcMiddleware from "effect/rpc/RpcMiddleware"
 import type { ActorKey } from "../model/ActorKey.ts"
 import type * as Table from "../model/Table.ts"
+import type { FieldsOf } from "../model/table/Selector.ts"
 import type {
   LiveClient,
   Needs,
@@ -56,8 +57,11 @@ export interface ListOptions extends Omit<Table.Range<Table.Key>, "prefix" | "gt
 export interface Options<Key, Rpcs extends Rpc.Any> {
   /** A string, a number, a boolean, or a struct of those. It can never change. Default: the actor is a singleton. */
   readonly key?: Schema.Codec<Key, unknown>
-  /** Actors with equal partition keys always live together, and may call each other directly. Default: the key. */
-  readonly partitionKey?: (key: NoInfer<Key>) => string | number
+  /**
+   * A field of the key, a list of such fields, or a function of the key. Actors with equal partition keys always live together,
+   * and may call each other directly. Default: the whole key.
+   */
+  readonly partitionKey?: NoInfer<FieldsOf<Key>> | ((key: NoInfer<Key>) => string | number)
   /** The procedures. Annotate them with `ReadOnly` and `Internal`. */
   readonly rpcs: RpcGroup.RpcGroup<Rpcs>
 }
@@ -196,8 +200,10 @@ export interface Definition<
   readonly initial?: NoInfer<State["Type"]>
   /** The tables of one actor. They may hold millions of rows. Default: none. */
   readonly tables?: Tables
-  /** Indexes over the actors of this type, for `list`. Default: none. */
-  readonly indexes?: NoInfer<StateIndexes<Key, State["Type"]>>
+  /** Indexes over the actors of this type, for `list`: each a field of the state, a list of fields, or a function. Default: none. */
+  readonly indexes?: NoInfer<
+    { readonly [name: string]: FieldsOf<State["Type"], null | undefined> | StateIndexes<Key, State["Type"]>[string] }
+  >
   /** The other actors that handlers send to or call, and the jobs that they enqueue. Default: none. */
   readonly uses?: ReadonlyArray<Used>
   readonly handlers: Handlers<

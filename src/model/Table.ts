@@ -10,8 +10,8 @@
  * import { Schema } from "effect"
  *
  * const Users = Table.schema(Schema.Struct({ id: Schema.Int, email: Schema.String }), {
- *   key: ({ id }) => id,
- *   unique: { email: ({ email }) => email },
+ *   key: "id",
+ *   unique: { email: "email" },
  * })
  *
  * const users = Table.empty(Users).pipe(Table.set({ id: 1, email: "ada@example.com" }))
@@ -35,15 +35,20 @@ export { type Bound, Cursor, type Key, type Part, type Prefix, type Range } from
 export { Page, type PageSchema, Paging } from "./table/paging.ts"
 export { DuplicateKey } from "./table/Definition.ts"
 export {
+  type Declaration,
+  type DueField,
   type IndexesOf,
   type IndexFunctions,
+  type IndexSelectors,
   type KeysOf,
   migrate,
   type Migrated,
   type Options,
+  type OwnKey,
   schema,
   type TableSchema,
 } from "./table/schema.ts"
+export type { FieldOf, FieldsOf, KeyAt } from "./table/Selector.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Reading rows: by key, by index, in ranges and in pages.
@@ -143,8 +148,8 @@ const rowsOf = (self: Table<unknown>, query?: AnyRange): Iterable<unknown> =>
  * import { Schema } from "effect"
  *
  * const Seats = Table.schema(Schema.Struct({ row: Schema.Int, number: Schema.Int, guest: Schema.String }), {
- *   key: ({ number, row }) => [row, number],
- *   indexes: { guest: ({ guest }) => guest },
+ *   key: ["row", "number"],
+ *   indexes: { guest: "guest" },
  * })
  * const seats = Table.make(Seats, { row: 1, number: 4, guest: "Tony" }, { row: 2, number: 1, guest: "Edsger" })
  *

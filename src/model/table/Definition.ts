@@ -7,6 +7,7 @@ import { Formatter, Schema, type SchemaAST } from "effect"
 import { ofText } from "../hash.ts"
 import { checked, isSame, Key } from "./Key.ts"
 import { type Header, type IndexKeys, noKeys, Row } from "./Rows.ts"
+import { type Code, codeOf, functionOf, type KeyOf, roughFingerprintOf, type Selector } from "./Selector.ts"
 
 /** Describes rows that have one key in a unique index, because they were stored before it. */
 export const collision = (index: string, indexKey: Key, keys: ReadonlyArray<Key | undefined>): string =>
@@ -34,10 +35,8 @@ export interface IndexDefinition {
   readonly isUnique: boolean
   /** The key of a row in the index, or `undefined` if the index leaves it out. */
   readonly keyOf: (row: unknown) => Key | undefined
-  /** The text of its function. */
-  readonly text: string
   /** Differs after an edit of the function itself, but not of one that it calls. */
-  readonly fingerprint: number
+  readonly code: Code
   /** The index's latest refusal, in any table of this process. Where every replica runs a handler, each looks at it before and after. */
   refusal: DuplicateKey | undefined
 }
@@ -51,16 +50,21 @@ export const weightFunction = "~weight function"
 /** The index that lists the rows whose keys in an index, or whose weights, a version could not find out. */
 export const unplacedIn = (index: string): string => `~unplaced in ${index}`
 
-/** Returns the key of a row in an index. Without one, the index leaves the row out. */
-export type KeyOf<Row> = (row: Row) => Key | null | undefined
+const identityPrefix = "~identity of "
+
+/** The entry of `Header.built` with the exact fingerprint of an index. The entry of its own name has the rough one. */
+const identityOf = (index: string): string => identityPrefix + index
+
+/** Whether an entry of `Header.built` only says more about another one. */
+export const isNote = (entry: string): boolean => entry === weightFunction || entry.startsWith(identityPrefix)
 
 /** The options of `Table.schema`, without their types. */
 export interface Options {
-  readonly key: (row: unknown) => Key
-  readonly indexes?: { readonly [name: string]: KeyOf<unknown> }
-  readonly unique?: { readonly [name: string]: KeyOf<unknown> }
-  readonly due?: KeyOf<unknown>
-  readonly dueDate?: KeyOf<unknown>
+  readonly key: Selector
+  readonly indexes?: { readonly [name: string]: Selector }
+  readonly unique?: { readonly [name: string]: Selector }
+  readonly due?: Selector
+  readonly dueDate?: Selector
   readonly weight?: (row: unknown) => number
   readonly protected?: boolean
 }
@@ -69,16 +73,12 @@ export interface Options {
 const dueIndexes = ["due", "dueDate"] as const
 export type DueIndex = typeof dueIndexes[number]
 
-/** It leaves out what compilers of TypeScript print differently. */
-const fingerprintOf = (keyOf: KeyOf<unknown>): number => ofText(String(keyOf).replace(/[\s;()]/g, ""))
-
 const indexOf = (name: string, keyOf: KeyOf<unknown>, isUnique: boolean): IndexDefinition => {
   const what = `the key of a row in the index "${name}"`
   return {
     name,
     isUnique,
-    text: String(keyOf),
-    fingerprint: fingerprintOf(keyOf),
+    code: codeOf(keyOf),
     refusal: undefined,
     keyOf: (row) => {
       const key = keyOf(row)
@@ -95,8 +95,14 @@ const dueIndexOf = (name: DueIndex, due: KeyOf<unknown>): IndexDefinition => ({
       `a row is due at ${Formatter.format(time)}; use milliseconds since 1970, or undefined for never`,
     )
   }, false),
-  text: String(due),
-  fingerprint: fingerprintOf(due),
+  code: codeOf(due),
+})
+
+const builtBy = (indexes: ReadonlyArray<IndexDefinition>, weight: Code | undefined): Header["built"] => ({
+  ...Object.fromEntries(indexes.map(({ code, name }) => [name, roughFingerprintOf(code)])),
+  [weights]: 0,
+  ...weight && { [weightFunction]: roughFingerprintOf(weight), [identityOf(weights)]: ofText(weight.identity) },
+  ...Object.fromEntries(indexes.map(({ code, name }) => [identityOf(name), ofText(code.identity)])),
 })
 
 /** A sum of fractions would depend on the order of the changes, and differ after a snapshot. */
@@ -113,8 +119,8 @@ export class Definition {
   /** The indexes that say when rows are due. */
   readonly dueIndexes: ReadonlyArray<DueIndex>
   readonly weightOf: (row: unknown) => number
-  /** The text of the option `weight`, or of its default. */
-  readonly weightText: string
+  /** Of the option `weight`, or of its default. */
+  readonly weightCode: Code
   /** The header of a table whose rows all come from `rowOf`. */
   readonly header: Header
   /** Whether an operator may only read it. */
@@ -126,12 +132,14 @@ export class Definition {
   constructor(row: SchemaAST.AST, options: Options) {
     const { indexes = {}, key, unique = {}, weight = () => 1 } = options
     if (typeof indexes === "function" || typeof unique === "function") {
-      throw new TypeError(`an index has no name; write "indexes" and "unique" like { email: (row) => row.email }`)
+      throw new TypeError(`an index has no name; write "indexes" and "unique" like { email: "email" }`)
     }
+    const ofIndex = (name: string, selector: Selector) => functionOf(selector, row, `the index "${name}"`)
     const named = [
-      ...Object.entries(indexes).map(([name, keyOf]) => indexOf(name, keyOf, false)),
-      ...Object.entries(unique).map(([name, keyOf]) => indexOf(name, keyOf, true)),
+      ...Object.entries(indexes).map(([name, selector]) => indexOf(name, ofIndex(name, selector), false)),
+      ...Object.entries(unique).map(([name, selector]) => indexOf(name, ofIndex(name, selector), true)),
     ]
+    const ownKeyOf = functionOf(key, row, "the key of a table")
     const taken = dueIndexes.find((due) => named.some(({ name }) => name === due))
     if (taken !== undefined) {
       throw new TypeError(`the index "${taken}" belongs to the option of that name; use the option, or another name`)
@@ -141,14 +149,26 @@ export class Definition {
     this.row = row
     this.options = options
     this.isProtected = options.protected === true
-    this.keyOf = (row) => checked(key(row), "the key of a row")
-    this.indexes = [...named, ...dueIndexes.flatMap((name) => options[name] ? [dueIndexOf(name, options[name])] : [])]
+    this.keyOf = (row) => checked(ownKeyOf(row), "the key of a row")
+    const due = dueIndexes.flatMap((name) => options[name] ? [dueIndexOf(name, ofIndex(name, options[name]))] : [])
+    this.indexes = [...named, ...due]
     this.dueIndexes = dueIndexes.filter((name) => options[name] !== undefined)
     this.weightOf = (row) => whole(weight(row))
-    this.weightText = String(weight)
-    const built = Object.fromEntries(this.indexes.map(({ fingerprint, name }) => [name, fingerprint]))
-    const weighs = options.weight && { [weightFunction]: fingerprintOf(weight) }
-    this.header = { kind: "Table", built: { ...built, [weights]: 0, ...weighs }, migrations: [] }
+    this.weightCode = codeOf(weight)
+    this.header = { kind: "Table", built: builtBy(this.indexes, options.weight && this.weightCode), migrations: [] }
+  }
+
+  /** Whether an entry of a stored header is about an index that this definition would have built in the same way. */
+  agreesWith({ built }: Header, entry: string): boolean {
+    const index = entry.startsWith(identityPrefix) ? entry.slice(identityPrefix.length) : entry
+    const decisive = Object.hasOwn(built, identityOf(index)) ? identityOf(index) : index
+    const own = this.header.built
+    return Object.hasOwn(built, index) && Object.hasOwn(own, index) && built[decisive] === own[decisive]
+  }
+
+  /** Whether a stored header lacks the exact fingerprint of an index, as one of an earlier release does. */
+  isRoughIn({ built }: Header): boolean {
+    return Object.keys(this.header.built).some((entry) => entry.startsWith(identityPrefix) && !(entry in built))
   }
 
   /** Throws if there is no index of that name. */

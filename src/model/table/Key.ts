@@ -24,7 +24,7 @@ const isKey = (value: unknown): value is Key =>
   isPart(value) || (Array.isArray(value) && value.length > 0 && value.every(isPart))
 
 /** Returns a key. Throws if it is invalid: a single NaN would break the order of a whole table. */
-export const checked = (key: Key, what: string): Key => {
+export const checked = (key: Key | null | undefined, what: string): Key => {
   if (isKey(key)) return key
   throw new TypeError(
     `${what} is ${Formatter.format(key)}; use a string, a finite number, a boolean, or a tuple of those`,

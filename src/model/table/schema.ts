@@ -9,27 +9,47 @@ import { checkOptions, type Forms } from "../../internal/options.ts"
 import { Definition, definitionMark, definitionOf, DuplicateKey, type Options as AnyOptions } from "./Definition.ts"
 import type { Key } from "./Key.ts"
 import { typed } from "./opening.ts"
+import type { FieldOf, FieldsOf, KeyAt, KeyOf } from "./Selector.ts"
 import type { Indexes, NoIndexes, Table } from "./type.ts"
 import { TableValue } from "./value.ts"
 
 /** For each index, a function from a row to its key there. If it returns `null` or `undefined`, the index leaves the row out. */
 export type IndexFunctions<Row> = { readonly [name: string]: (row: Row) => Key | null | undefined }
 
-/** How to find rows. Each function must depend only on the row. */
-export interface Options<Row, K, Plain, Unique, Due, DueDate = never> {
-  /** The key of a row. No two rows share one. */
+/**
+ * For each index, the name of a field, a list of such names, or a function. If a field or the result is `null` or `undefined`,
+ * the index leaves the row out.
+ */
+export type IndexSelectors<Row> = { readonly [name: string]: FieldsOf<Row, null | undefined> | KeyOf<Row> }
+
+/** The name of a field that says when a row is due. */
+export type DueField<Row> = FieldOf<Row, number | null | undefined>
+
+/** How to find rows by functions. Each must depend only on the row. */
+export interface Options<Row, K, Plain, Unique, Due, DueDate = never>
+  extends Pick<Declaration<Row>, "weight" | "protected"> {
   readonly key: (row: Row) => K
-  /** Indexes in which rows may share a key. Such rows sort by their own keys. */
   readonly indexes?: Plain & IndexFunctions<Row>
-  /** Indexes in which no two rows share a key. */
   readonly unique?: Unique & IndexFunctions<Row>
+  readonly due?: (row: Row) => Due
+  readonly dueDate?: (row: Row) => DueDate
+}
+
+/** How to find rows: by the names of their fields, or by functions that depend only on the row. */
+export interface Declaration<Row, Own = unknown, Plain = unknown, Unique = unknown, Due = unknown, DueDate = unknown> {
+  /** The key of a row: a field, a list of fields, or a function. No two rows share one. */
+  readonly key: Own
+  /** Indexes in which rows may share a key. Such rows sort by their own keys. */
+  readonly indexes?: Plain & IndexSelectors<Row>
+  /** Indexes in which no two rows share a key. */
+  readonly unique?: Unique & IndexSelectors<Row>
   /**
    * When a row is due by the service's time, in milliseconds since 1970, or `null` or `undefined` for never. This adds
    * the index `due`. A service handles such rows in `onDue`. Use it for leases.
    */
-  readonly due?: (row: Row) => Due
+  readonly due?: Due
   /** When a row is due by the date, which handlers get as `call.dateMs`. This adds the index `dueDate`. Use it for timers. */
-  readonly dueDate?: (row: Row) => DueDate
+  readonly dueDate?: DueDate
   /** A whole number for each row, such as its size. `Table.weight` returns their sum. Default: 1. */
   readonly weight?: (row: Row) => number
   /**
@@ -39,18 +59,23 @@ export interface Options<Row, K, Plain, Unique, Due, DueDate = never> {
   readonly protected?: boolean
 }
 
-/** The types of the keys that these functions return. */
-export type KeysOf<Functions> = {
+/** The types of the keys that these functions return, or these fields of a row hold. */
+export type KeysOf<Functions, Row = unknown> = {
   readonly [Name in keyof Functions]: Functions[Name] extends (row: never) => infer K ? Extract<Readonly<K>, Key>
-    : never
+    : KeyAt<Row, Functions[Name]>
 }
 
+/** The type of a table's own key. */
+export type OwnKey<Row, K extends Key, Fields> = [Fields] extends [string | ReadonlyArray<string>] ? KeyAt<Row, Fields>
+  : K
+
 /** The indexes that these options make. */
-export type IndexesOf<Plain, Unique, Due, DueDate = never> = KeysOf<
+export type IndexesOf<Plain, Unique, Due, DueDate = never, Row = unknown> = KeysOf<
   & Plain
   & Unique
   & ([Due] extends [never] ? unknown : { readonly due: () => number })
-  & ([DueDate] extends [never] ? unknown : { readonly dueDate: () => number })
+  & ([DueDate] extends [never] ? unknown : { readonly dueDate: () => number }),
+  Row
 >
 
 /** The Schema of a table. It encodes the table as an array of its rows, in the order of their keys. */
@@ -85,11 +110,11 @@ const fromRows = <Row, K extends Key, I extends Indexes>(
 }
 
 const forms: Forms<AnyOptions> = {
-  key: "function",
+  key: "any",
   indexes: "object",
   unique: "object",
-  due: "function",
-  dueDate: "function",
+  due: "any",
+  dueDate: "any",
   weight: "function",
   protected: "boolean",
 }
@@ -107,10 +132,7 @@ const forms: Forms<AnyOptions> = {
  *
  * const Seat = Schema.Struct({ row: Schema.Int, number: Schema.Int, guest: Schema.String })
  *
- * const Seats = Table.schema(Seat, {
- *   key: ({ number, row }) => [row, number],
- *   indexes: { guest: ({ guest }) => guest },
- * })
+ * const Seats = Table.schema(Seat, { key: ["row", "number"], indexes: { guest: "guest" } })
  * ```
  */
 export const schema = <
@@ -120,17 +142,32 @@ export const schema = <
   Unique = NoIndexes,
   Due extends number | null | undefined = never,
   DueDate extends number | null | undefined = never,
+  const Fields = unknown,
+  const DueName = never,
+  const DueDateName = never,
 >(
   row: Row,
-  options: Options<Row["Type"], K, Plain, Unique, Due, DueDate>,
-): TableSchema<Row, K, IndexesOf<Plain, Unique, Due, DueDate>> => {
-  type I = IndexesOf<Plain, Unique, Due, DueDate>
-  type T = Table<Row["Type"], K, I>
+  options: Declaration<
+    Row["Type"],
+    (Fields & FieldsOf<Row["Type"]>) | ((row: Row["Type"]) => K),
+    Plain,
+    Unique,
+    (DueName & DueField<Row["Type"]>) | ((row: Row["Type"]) => Due),
+    (DueDateName & DueField<Row["Type"]>) | ((row: Row["Type"]) => DueDate)
+  >,
+): TableSchema<
+  Row,
+  OwnKey<Row["Type"], K, Fields>,
+  IndexesOf<Plain, Unique, Due | DueName, DueDate | DueDateName, Row["Type"]>
+> => {
+  type Own = OwnKey<Row["Type"], K, Fields>
+  type I = IndexesOf<Plain, Unique, Due | DueName, DueDate | DueDateName, Row["Type"]>
+  type T = Table<Row["Type"], Own, I>
   // The functions get only rows of this Schema.
   const erased = options as AnyOptions
   checkOptions("Table.schema", erased, forms, ["protected"])
   const definition = new Definition(row.ast, erased)
-  const transformation = fromRows<Row["Type"], K, I>(definition)
+  const transformation = fromRows<Row["Type"], Own, I>(definition)
   const declared = Schema.declare((u): u is T => u instanceof TableValue && u.definition === definition, {
     representation: { id: "synod/Table", payload: null },
     expected: "a table that was made with this Schema",
@@ -157,7 +194,7 @@ export const definedBy = ({ ast }: Schema.Constraint): Definition => {
  * import { Schema } from "effect"
  *
  * const Guests = Schema.Record(Schema.String, Schema.String)
- * const Seats = Table.schema(Schema.Struct({ seat: Schema.String, guest: Schema.String }), { key: ({ seat }) => seat })
+ * const Seats = Table.schema(Schema.Struct({ seat: Schema.String, guest: Schema.String }), { key: "seat" })
  *
  * const State = Table.migrate(Seats, Guests, (guests) => Object.entries(guests).map(([seat, guest]) => ({ seat, guest })))
  * ```

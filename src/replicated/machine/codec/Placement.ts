@@ -8,7 +8,7 @@
  */
 import { Record, Result, SchemaAST } from "effect"
 import { once } from "../../../internal/memoize.ts"
-import { fieldsOfClass } from "../../../model/storable/collections.ts"
+import { fieldsOfClass } from "../../../model/storable/declarations.ts"
 import { type Definition, unplacedIn, weightFunction, weights } from "../../../model/table/Definition.ts"
 import { isSame, type Key, spanOf } from "../../../model/table/Key.ts"
 import { type Header, noKeys, type Row, type Rows } from "../../../model/table/Rows.ts"
@@ -61,9 +61,9 @@ interface Placer {
   readonly unplaced: string
 }
 
-const placersOf = ({ indexes, row, weightOf, weightText }: Definition): ReadonlyArray<Placer> =>
-  [...indexes, { name: weights, keyOf: weightOf, text: weightText }].map(({ keyOf, name, text }) => {
-    const names = fieldsReadBy(text)
+const placersOf = ({ indexes, row, weightCode, weightOf }: Definition): ReadonlyArray<Placer> =>
+  [...indexes, { name: weights, keyOf: weightOf, code: weightCode }].map(({ code, keyOf, name }) => {
+    const names = code.reads ?? fieldsReadBy(code.text)
     // Any other property, such as a getter, may read all fields.
     const fields = names?.map((wanted) => fieldsOf(row)?.find((field) => field.name === wanted))
     const part = fields?.every((field) => field !== undefined)
@@ -147,8 +147,9 @@ export class Placement {
     return isKept && (found !== undefined || computed === undefined) ? { found } : "unknown"
   }
 
-  private isBuilt(name: string, { built }: Header): boolean {
-    const isOwn = (entry: string) => fieldOf(built, entry) === this.definition.header.built[entry]
-    return isOwn(name) && (name !== weights || isOwn(weightFunction))
+  private isBuilt(name: string, header: Header): boolean {
+    const { definition } = this
+    return definition.agreesWith(header, name) &&
+      (name !== weights || header.built[weightFunction] === definition.header.built[weightFunction])
   }
 }

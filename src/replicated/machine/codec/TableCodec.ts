@@ -10,7 +10,7 @@ import { Result } from "effect"
 import { knobs } from "../../../internal/knobs.ts"
 import { messageOf } from "../../../internal/messageOf.ts"
 import { NotStorable } from "../../../model/storable/freeze.ts"
-import { type Definition, unplacedIn, weightFunction, weights } from "../../../model/table/Definition.ts"
+import { type Definition, isNote, unplacedIn, weightFunction, weights } from "../../../model/table/Definition.ts"
 import { compare, type Key } from "../../../model/table/Key.ts"
 import { type Header, lentRows, Row, type Rows, type Stored } from "../../../model/table/Rows.ts"
 import { type Source, TableValue } from "../../../model/table/value.ts"
@@ -162,10 +162,9 @@ export class TableCodec implements Codec {
 
   /** The indexes of this program that are not complete. */
   incompleteIn(rows: Rows): ReadonlyArray<string> {
-    const { built } = this.definition.header
-    return Object.keys(built).filter((name) =>
-      name !== weightFunction &&
-      (fieldOf(rows.header.built, name) !== built[name] || (name === weights && this.hasOtherWeights(rows)))
+    const { definition } = this
+    return Object.keys(definition.header.built).filter((name) =>
+      !isNote(name) && (!definition.agreesWith(rows.header, name) || (name === weights && this.hasOtherWeights(rows)))
     )
   }
 
@@ -273,8 +272,11 @@ export class TableCodec implements Codec {
         (last.value.rows === last.stored || this.incompleteIn(last.value.rows).length > 0)
       ? last.value.rows
       : undefined
-    const trusted = (seen ?? this.definition).header.built
-    const found = new Set(Object.keys(header.built).filter((name) => header.built[name] !== fieldOf(trusted, name)))
+    const isTrusted = (name: string) =>
+      seen === undefined
+        ? this.definition.agreesWith(header, name)
+        : header.built[name] === fieldOf(seen.header.built, name)
+    const found = new Set(Object.keys(header.built).filter((name) => !isTrusted(name)))
     if (this.hasOtherWeights(rows)) found.add(weights)
     let left = sampledRows
     const compareRow = (key: Key, row: Row) => {

@@ -58,7 +58,7 @@ export const rows = <From extends Any, To extends Any, const New extends To["Typ
  * import { Migration, Table } from "@synod/synod"
  * import { Schema } from "effect"
  *
- * const Users = Table.schema(Schema.Struct({ id: Schema.Int }), { key: ({ id }) => id })
+ * const Users = Table.schema(Schema.Struct({ id: Schema.Int }), { key: "id" })
  * const [from, to] = [Schema.Struct({ users: Users }), Schema.Struct({ people: Users })]
  * const rename = Migration.state("people", { from, to, convert: ({ users }) => ({ people: users }) })
  * ```

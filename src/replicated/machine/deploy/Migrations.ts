@@ -7,7 +7,7 @@ import { Array as Arr, Predicate, Result, Schema, SchemaAST } from "effect"
 import { once } from "../../../internal/memoize.ts"
 import { NotStorable } from "../../../model/storable/freeze.ts"
 import * as Storable from "../../../model/storable/Storable.ts"
-import { weightFunction } from "../../../model/table/Definition.ts"
+import { isNote } from "../../../model/table/Definition.ts"
 import { Rows, type Stored, type StoredFields } from "../../../model/table/Rows.ts"
 import { type Context, faultOf } from "../codec/Codec.ts"
 import { Codecs } from "../codec/Codecs.ts"
@@ -199,9 +199,7 @@ export class Migrations {
       this.changedBy(name),
       header,
     )
-    const stale = Object.keys(header.built).filter((index) =>
-      index !== weightFunction && kept?.includes(index) !== true
-    )
+    const stale = Object.keys(header.built).filter((index) => !isNote(index) && kept?.includes(index) !== true)
     const marked = rows.draft({ ...header, migrations: [...header.migrations, name] })
     return withPart(stored, path, without(marked, new Set(stale)))
   }

@@ -7,7 +7,7 @@
  *
  * @module
  */
-import { Equal, Result } from "effect"
+import { Result } from "effect"
 import { invariant } from "../../../internal/invariant.ts"
 import { partAt } from "../../../model/storable/Storable.ts"
 import { isSame } from "../../../model/table/Key.ts"
@@ -45,7 +45,7 @@ const replaceTables = ({ rest }: UncommittedWrites): boolean =>
 
 /** Whether an index has other keys in the rows as they are stored than this version gives them. */
 const hasChanged = (index: string, stored: Rows, loaded: Rows, { definition }: TableCodec): boolean => {
-  if ([stored, loaded].some(({ header }) => header.built[index] !== definition.header.built[index])) return true
+  if ([stored, loaded].some(({ header }) => !definition.agreesWith(header, index))) return true
   // A small table is indexed again at once, so its header does not show a changed helper.
   let differs = false
   loaded.visitDifferences(stored, (_, now, last) => {
@@ -61,7 +61,7 @@ const voidingIn = ({ service, state }: Version): (lock: Lock) => boolean => {
   for (const { codec, path, rows } of state.tables) {
     const stored = partAt(state.stored, path)
     invariant(isRows(stored, "Table"), "a table with a place of its own is not stored as a table")
-    if (rows === stored && Equal.equals(rows.header.built, codec.definition.header.built)) continue
+    if (rows === stored && codec.incompleteIn(rows).length === 0) continue
     const indexes = codec.definition.indexes.map(({ name }) => name)
     kept.set(codec.name, indexes.filter((index) => !hasChanged(index, stored, rows, codec)))
   }

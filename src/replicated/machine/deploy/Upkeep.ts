@@ -23,8 +23,8 @@ interface Cursor {
   readonly done: number
 }
 
-const isBehind = (rows: Rows, codec: TableCodec): boolean =>
-  rows.outdated > 0 || codec.incompleteIn(rows).length > 0 ||
+const needsVisit = ({ stored }: StoredState, { codec, path, rows }: StoredState["tables"][number]): boolean =>
+  rows !== partAt(stored, path) || rows.outdated > 0 || codec.incompleteIn(rows).length > 0 ||
   rows.contents.indexNames.some((name) => !Object.hasOwn(codec.definition.header.built, name))
 
 /**
@@ -78,12 +78,19 @@ class Backfill {
   advance(state: StoredState): StoredState {
     const table = this.nextTable(state)
     if (table === undefined) return state
-    return withTable(state, table.path, this.slice(table.rows, table.codec, state.reader))
+    const { codec, path, rows } = table
+    return withTable(
+      state,
+      path,
+      needsVisit(state, table) ? this.slice(rows, codec, state.reader) : codec.completed(rows),
+    )
   }
 
-  private tablesBehind({ stored, tables }: StoredState): StoredState["tables"] {
-    return tables.filter(({ codec, path, rows }) =>
-      !this.finished.has(codec) && (rows !== partAt(stored, path) || isBehind(rows, codec))
+  /** If a table only lacks the exact fingerprints of its indexes, it gets those at once. */
+  private tablesBehind(state: StoredState): StoredState["tables"] {
+    return state.tables.filter((table) =>
+      !this.finished.has(table.codec) &&
+      (needsVisit(state, table) || table.codec.definition.isRoughIn(table.rows.header))
     )
   }
 

@@ -9,7 +9,7 @@ import { counted } from "../../../internal/counted.ts"
 import { Sha256 } from "../../../internal/hashes.ts"
 import { NotStorable } from "../../../model/storable/freeze.ts"
 import { partAt } from "../../../model/storable/Storable.ts"
-import { collision, weightFunction } from "../../../model/table/Definition.ts"
+import { collision, isNote } from "../../../model/table/Definition.ts"
 import type { Key } from "../../../model/table/Key.ts"
 import { type Row, Rows } from "../../../model/table/Rows.ts"
 import type { Context } from "../codec/Codec.ts"
@@ -175,9 +175,7 @@ function* inspectRows(
       else note(collisions, () => `in ${codec.name}, ${collision(name, indexKey, [owner, key])}`)
     }
   }
-  const dropped = Object.keys(rows.header.built).filter((name) =>
-    name !== weightFunction && !Object.hasOwn(built, name)
-  )
+  const dropped = Object.keys(rows.header.built).filter((name) => !isNote(name) && !Object.hasOwn(built, name))
   return {
     table: codec.name,
     rows: rows.size,

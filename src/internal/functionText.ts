@@ -1,0 +1,145 @@
+/**
+ * Reads the text of a function without a parser: what it says apart from its layout, and whether it only picks fields.
+ *
+ * @module
+ */
+import jsTokens from "js-tokens"
+
+const isLayout = /Comment|WhiteSpace|LineTerminator/
+
+/** Compilers add semicolons, so only one after `return` counts. */
+const tokensOf = (source: string): ReadonlyArray<string> =>
+  Array.from(jsTokens(source)).filter(({ type }) => !isLayout.test(type)).map(({ value }) => value)
+    .filter((token, at, all) => token !== ";" || all[at - 1] === "return")
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Compilers drop needless parentheses. Those are the ones around an expression that binds more tightly than its neighbours.
+
+/** The operators between two operands, from the loosest on. */
+const levels = [
+  ",",
+  "=> ? : = += -= *= /= %= **= <<= >>= >>>= &= |= ^= &&= ||= ??=",
+  "??",
+  "||",
+  "&&",
+  "|",
+  "^",
+  "&",
+  "== != === !==",
+  "< > <= >= in instanceof",
+  "<< >> >>>",
+  "+ -",
+  "* / %",
+  "**",
+].map((level) => level.split(" "))
+
+const [comma, unary, chain, member] = [0, levels.length, levels.length + 1, levels.length + 2]
+
+const binaryLevelOf = (token: string): number | undefined => {
+  const level = levels.findIndex((operators) => operators.includes(token))
+  return level < 0 ? undefined : level
+}
+
+const prefixes = new Set(["!", "~", "+", "-", "++", "--", "typeof", "void", "delete", "await"])
+
+/** Any expression but a sequence may follow these. */
+const openers = new Set(["(", "[", "{", "}", "...", "return", "throw", "else", "of", "case"])
+
+const opens = (token: string): boolean => /^[([{]$|\$\{$/.test(token)
+const closes = (token: string): boolean => /^[)\]]$|^\}/.test(token)
+
+/** Whether a token can be the last one of an operand. */
+const endsOperand = (token: string | undefined): boolean =>
+  token !== undefined && binaryLevelOf(token) === undefined && !opens(token) &&
+  (token === "}" || token === "++" || token === "--" || !(prefixes.has(token) || openers.has(token)))
+
+/** How tightly a token binds, or `undefined` if it is no operator. */
+const levelAt = (tokens: ReadonlyArray<string>, at: number): number | undefined => {
+  const token = String(tokens[at])
+  if (token === "?." || token === "new") return chain
+  if (!prefixes.has(token)) return binaryLevelOf(token)
+  return endsOperand(tokens[at - 1]) ? binaryLevelOf(token) ?? unary : unary
+}
+
+/** The level of the loosest operator that is not within brackets. */
+const levelOf = (expression: ReadonlyArray<string>): number => {
+  let depth = 0
+  let lowest = member
+  expression.forEach((token, at) => {
+    if (closes(token)) depth--
+    if (depth === 0) lowest = Math.min(lowest, levelAt(expression, at) ?? member)
+    if (opens(token)) depth++
+  })
+  return lowest
+}
+
+/** The level that an expression needs to stand without parentheses after these tokens. In a call they always stay. */
+const neededAfter = (before: ReadonlyArray<string>): number => {
+  const last = before.at(-1)
+  if (last === undefined || opens(last) || last === "..." || last === "return") return comma + 1
+  const level = last === "?." || last === "new" ? undefined : levelAt(before, before.length - 1)
+  return level === undefined ? Infinity : level === comma + 1 ? level : level + 1
+}
+
+const neededBefore = (next: string | undefined): number => {
+  if (next === undefined || closes(next) || next === ":") return comma + 1
+  if (next === "?" || next === "=>") return comma + 2
+  if (next === "**") return chain
+  return /^([.([`]|\?\.|\+\+|--)/.test(next) ? member : binaryLevelOf(next) ?? comma + 1
+}
+
+const withoutNeedlessParentheses = (tokens: ReadonlyArray<string>): ReadonlyArray<string> => {
+  const kept: Array<string> = []
+  const starts: Array<number> = []
+  tokens.forEach((token, at) => {
+    if (token === "(") starts.push(kept.length)
+    const start = token === ")" ? starts.pop() : undefined
+    const inner = start === undefined ? [] : kept.slice(start + 1)
+    const needed = () => Math.max(neededAfter(kept.slice(0, start)), neededBefore(tokens[at + 1]))
+    // Without them, an object would be a block.
+    if (start !== undefined && inner.length > 0 && inner[0] !== "{" && levelOf(inner) >= needed()) kept.splice(start, 1)
+    else kept.push(token)
+  })
+  return kept
+}
+
+/** The code of a function without comments, layout and needless parentheses. Other code gives another text. */
+export const withoutLayout = (source: string): string => withoutNeedlessParentheses(tokensOf(source)).join(" ")
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Functions that only pick fields.
+
+/** One field, or a tuple of fields. */
+export type Fields = string | ReadonlyArray<string>
+
+const head = String.raw`(?:function )?(?:(?!async )[\w$]+ )?\( ([\w$]+|\{ [\w$ ,:]+ \}) \)|([\w$]+)`
+const simpleFunction = new RegExp(String.raw`^(?:${head}) (?:=> )?(?:\{ return ([^{}]+) \}|([^{}]+))$`)
+
+/** Finds the field that an expression names, given the parameter of its function. */
+const fieldFinder = (parameter: string): (expression: string) => string | undefined => {
+  if (!parameter.startsWith("{")) {
+    return (expression) => {
+      const [, object, name, quoted] = /^(\S+) (?:\. ([\w$]+)|\[ ["']([^"'\\]*)["'] \])$/.exec(expression) ?? []
+      return object === parameter ? name ?? quoted : undefined
+    }
+  }
+  const fields = new Map(
+    parameter.slice(2, -2).split(" , ").map((one) => {
+      const [name, alias = name] = one.split(" : ")
+      return [alias, name]
+    }),
+  )
+  return (expression) => fields.get(expression)
+}
+
+/** The fields that a function returns, as `(row) => row.id` and `({ a, b }) => [b, a]` do. `undefined` if it does more. */
+export const pickedBy = (source: string): Fields | undefined => {
+  const [, enclosed, bare, returned, body] = simpleFunction.exec(withoutLayout(source).replace(/ ,(?= [}\]])/g, "")) ??
+    []
+  const [parameter, result] = [enclosed ?? bare, returned ?? body]
+  if (parameter === undefined || result === undefined) return undefined
+  const fieldOf = fieldFinder(parameter)
+  if (!/^\[ .* \]$/.test(result)) return fieldOf(result)
+  const fields = result.slice(2, -2).split(" , ").map(fieldOf)
+  return fields.every((field) => field !== undefined) ? fields : undefined
+}
