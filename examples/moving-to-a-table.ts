@@ -28,7 +28,7 @@ const WithRecord = ReplicatedService.make("Theatre", {
   },
 })
 
-const Bookings = Table.schema(Booking, { key: ({ seat }) => seat })
+const Bookings = Table.schema(Booking, { key: "seat" })
 const toRows = (guests: typeof Guests.Type) => Object.entries(guests).map(([seat, guest]) => ({ seat, guest }))
 
 const WithTable = ReplicatedService.make("Theatre", {

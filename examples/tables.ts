@@ -13,10 +13,10 @@ const Copy = Schema.Struct({ title: Schema.String, copy: Schema.Int, reader: Sch
 const Loan = Schema.Struct({ ...Copy.fields, untilMs: Schema.NullOr(Schema.Int) })
 
 const Loans = Table.schema(Loan, {
-  key: ({ copy, title }) => [title, copy],
-  indexes: { reader: ({ reader }) => reader },
-  unique: { receipt: ({ receipt }) => receipt },
-  due: ({ untilMs }) => untilMs,
+  key: ["title", "copy"],
+  indexes: { reader: "reader" },
+  unique: { receipt: "receipt" },
+  due: "untilMs",
 })
 
 /** Books are for the reading room only. */

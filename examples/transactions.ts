@@ -12,7 +12,7 @@ class Overdrawn extends Schema.TaggedError<Overdrawn>()("Overdrawn", {}) {}
 
 const account = Schema.String
 const payment = { account, amount: Schema.Natural }
-const Accounts = Table.schema(Schema.Struct({ account, balance: Schema.Natural }), { key: ({ account }) => account })
+const Accounts = Table.schema(Schema.Struct({ account, balance: Schema.Natural }), { key: "account" })
 
 const balanceOf = (accounts: typeof Accounts.Type, account: string) =>
   Option.getOrUndefined(Table.get(accounts, account))?.balance ?? 0

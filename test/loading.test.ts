@@ -32,7 +32,11 @@ const loadedBy = (...roots: ReadonlyArray<string>) => {
 const server = /^src\/(storage|protocols|services\/http|replicated\/(replica|server))\//
 
 it("the root entry loads nothing from Node", () => {
-  expect(loadedBy("src/mod.ts")(/^(?!src\/|effect\b)/)).toEqual(["crc-32", "sorted-btree/extended/bulkLoad.js"])
+  expect(loadedBy("src/mod.ts")(/^(?!src\/|effect\b)/)).toEqual([
+    "crc-32",
+    "js-tokens",
+    "sorted-btree/extended/bulkLoad.js",
+  ])
 })
 
 it("the root entry, which pages bundle, loads no server and no workflow engine", () => {
@@ -72,6 +76,12 @@ it("neither a node nor synod kv loads what only tables or certificates need", ()
   )
 })
 
+it("a node with actors, and its preflight, load the parser and the inspector only for a partition key that is a function", () => {
+  const loaded = loadedBy("src/mod.ts", "src/cli/serve.ts", "src/serve/partitions/node.ts", "src/cli/preflight.ts")
+  expect(loaded(/acorn|closure|inspector/)).toEqual([])
+  expect(loadedBy("src/services/partitions/fingerprint.ts")(/acorn|closure/)).toHaveLength(2)
+})
+
 it("a node loads Effect's HTTP server only for routes or requests that need it", () => {
   // Effect's format for Prometheus imports that server.
   expect(loadedBy("src/serve/mod.ts")(/^effect\/(http|observability)/)).toEqual(["effect/http/Headers"])
@@ -84,6 +94,7 @@ it("the program names at its start every package that a node loads lazily (src/c
     "src/cli/serve.ts",
     "src/serve/ownRouter.ts",
     "src/serve/partitions/node.ts",
+    "src/services/partitions/fingerprint.ts",
     "src/services/http/procedures.ts",
     "src/serve/observability/gauges.ts",
   ]

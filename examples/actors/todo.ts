@@ -9,7 +9,7 @@ const Task = Schema.Struct({ id: Schema.Int, text: Schema.String })
 
 export const List = Actor.make("List", {
   key: Schema.Struct({ user: Schema.String, name: Schema.String }),
-  partitionKey: ({ user }) => user,
+  partitionKey: "user",
   rpcs: RpcGroup.make(
     Rpc.make("Add", { payload: { text: Schema.String }, success: Schema.Int }),
     Rpc.make("Finish", { payload: { id: Schema.Int }, error: NoTask }),
@@ -29,7 +29,7 @@ export const User = Actor.make("User", {
 export const ListServer = Actor.implement(List, {
   state: Schema.Struct({ last: Schema.Int }),
   initial: { last: 0 },
-  tables: { tasks: Table.schema(Task, { key: ({ id }) => id }) },
+  tables: { tasks: Table.schema(Task, { key: "id" }) },
   uses: [User],
   handlers: {
     *Add({ text }, list) {

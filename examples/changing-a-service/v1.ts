@@ -10,7 +10,7 @@ import { ReadOnly, ReplicatedService, Table } from "@synod/synod"
 import { main } from "@synod/synod/cli"
 
 const Order = Schema.Struct({ id: Schema.String, customer: Schema.String, cents: Schema.Int })
-const Orders = Table.schema(Order, { key: ({ id }) => id })
+const Orders = Table.schema(Order, { key: "id" })
 
 export const Shop = ReplicatedService.make("Shop", {
   version: "1",

@@ -15,7 +15,7 @@ const Order = Schema.Struct({
   cents: Schema.Int,
   taxCents: Schema.optionalKey(Schema.Int),
 })
-const Orders = Table.schema(Order, { key: ({ id }) => id, indexes: { customer: ({ customer }) => customer } })
+const Orders = Table.schema(Order, { key: "id", indexes: { customer: "customer" } })
 
 export const Shop = ReplicatedService.make("Shop", {
   version: "2",

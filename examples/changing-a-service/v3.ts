@@ -9,7 +9,7 @@ import { Migration, ReadOnly, ReplicatedService, Table } from "@synod/synod"
 import { main } from "@synod/synod/cli"
 
 const Row = Schema.Struct({ id: Schema.String, customer: Schema.String, netCents: Schema.Int, taxCents: Schema.Int })
-const Orders = Table.schema(Row, { key: ({ id }) => id, indexes: { customer: ({ customer }) => customer } })
+const Orders = Table.schema(Row, { key: "id", indexes: { customer: "customer" } })
 
 const Order = Schema.Struct({ ...Row.fields, cents: Schema.Int })
 const withTotal = (row: typeof Row.Type) => ({ ...row, cents: row.netCents + row.taxCents })

@@ -53,7 +53,7 @@ export const Team = Actor.make("Team", {
 export const Room = Actor.make("Room", {
   key: Schema.Struct({ team: Name, name: Name }),
   // A room lives with its team, so it can ask the team directly.
-  partitionKey: ({ team }) => team,
+  partitionKey: "team",
   rpcs: RpcGroup.make(
     Rpc.make("Post", { payload: { text: Text }, success: Schema.Int, error: Forbidden }),
     Rpc.make("Edit", { payload: { id: Schema.Int, text: Text }, error: Forbidden }),

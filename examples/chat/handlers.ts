@@ -74,8 +74,8 @@ export const RoomServer = Actor.implement(Room, {
   state: Schema.Struct({ last: Schema.Int, webhook: Webhook }),
   initial: { last: 0, webhook: { url: null, error: null } },
   tables: {
-    posts: Table.schema(Post, { key: ({ id }) => id }),
-    marks: Table.schema(Schema.Struct({ user: Name, id: Schema.Int }), { key: ({ user }) => user }),
+    posts: Table.schema(Post, { key: "id" }),
+    marks: Table.schema(Schema.Struct({ user: Name, id: Schema.Int }), { key: "user" }),
   },
   uses: [Team, Deliver],
   handlers: {

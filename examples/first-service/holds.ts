@@ -9,7 +9,7 @@ class NotHeld extends Schema.TaggedError<NotHeld>()("NotHeld", {}) {}
 
 const payload = { seat: Schema.String, guest: Schema.String }
 const Seat = Schema.Struct({ ...payload, heldUntil: Schema.optionalKey(Schema.Int) })
-const Seats = Table.schema(Seat, { key: ({ seat }) => seat, due: ({ heldUntil }) => heldUntil })
+const Seats = Table.schema(Seat, { key: "seat", due: "heldUntil" })
 
 export const BoxOffice = ReplicatedService.make("BoxOffice", {
   rpcs: RpcGroup.make(Rpc.make("Hold", { payload, error: SeatTaken }), Rpc.make("Pay", { payload, error: NotHeld })),

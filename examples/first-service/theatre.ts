@@ -5,7 +5,7 @@ import { main } from "@synod/synod/cli"
 
 class SeatTaken extends Schema.TaggedError<SeatTaken>()("SeatTaken", { by: Schema.String }) {}
 const Booking = Schema.Struct({ seat: Schema.String, guest: Schema.String })
-const Bookings = Table.schema(Booking, { key: ({ seat }) => seat })
+const Bookings = Table.schema(Booking, { key: "seat" })
 
 export const Theatre = ReplicatedService.make("Theatre", {
   rpcs: RpcGroup.make(

@@ -12,15 +12,15 @@ export class NoKey extends Schema.TaggedError<NoKey>()("NoKey", explained) {}
 const [id, sku, customer, cents] = [Schema.Natural, Schema.String, Schema.String, Schema.Natural]
 
 const Product = Schema.Struct({ sku, cents, free: Schema.Natural })
-const Products = Table.schema(Product, { key: ({ sku }) => sku })
+const Products = Table.schema(Product, { key: "sku" })
 export type Product = typeof Product.Type
 
 const status = Schema.Literals(["reserved", "paid", "shipped"])
 const Order = Schema.Struct({ id, sku, customer, cents, status, expiresMs: Schema.NullOr(Schema.Int) })
 const Orders = Table.schema(Order, {
-  key: ({ id }) => id,
-  indexes: { customer: ({ customer }) => customer, status: ({ status }) => status },
-  due: ({ expiresMs }) => expiresMs,
+  key: "id",
+  indexes: { customer: "customer", status: "status" },
+  due: "expiresMs",
 })
 export type Order = typeof Order.Type
 
@@ -89,7 +89,7 @@ export const Inventory = ReplicatedService.make("Inventory", {
   },
 })
 
-const Balances = Table.schema(Schema.Struct({ customer, cents }), { key: ({ customer }) => customer })
+const Balances = Table.schema(Schema.Struct({ customer, cents }), { key: "customer" })
 
 /** A new customer starts with a gift. */
 const balanceOf = (balances: typeof Balances.Type, customer: string) =>

@@ -19,7 +19,7 @@ const Mail = Job.make("Mail", {
 })
 
 export const BidderServer = Actor.implement(Bidder, {
-  tables: { purchases: Table.schema(Purchase, { key: ({ item }) => item }) },
+  tables: { purchases: Table.schema(Purchase, { key: "item" }) },
   uses: [Mail],
   handlers: {
     *Win({ item, price }, bidder) {

@@ -3,19 +3,19 @@
  *
  * @module
  */
-import { Effect, Predicate, PrimaryKey, Record, Result, type Schema } from "effect"
+import { Effect, Predicate, PrimaryKey, Record, type Schema } from "effect"
 import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import { checkOptions } from "../internal/options.ts"
 import { type ActorKey, ActorKeys, OfActor } from "../model/ActorKey.ts"
-import * as Partition from "../model/Partition.ts"
 import { partAt } from "../model/storable/Storable.ts"
 import { propsOf } from "../replicated/machine/annotations.ts"
-import { BucketOf, onlyPicks, type Pinned } from "../replicated/machine/partitions/Placement.ts"
+import { BucketOf } from "../replicated/machine/partitions/Placement.ts"
 import * as ReplicatedService from "../replicated/ReplicatedService.ts"
 import * as Admin from "./admin.ts"
 import { type Address, type Message, withTurn } from "./Current.ts"
 import { listing } from "./list.ts"
+import { PartitionKey } from "./PartitionKey.ts"
 import type { Actor, Options, Usable } from "./types.ts"
 
 /** A procedure without its types. */
@@ -31,8 +31,7 @@ export interface Contract {
   readonly messages: <A>(key: ActorKey, use: (message: Message) => A) => Record<string, (payload: unknown) => A>
   readonly addressOf: (key: ActorKey) => Address
   readonly bucketOf: (key: ActorKey) => number
-  readonly partitionKey: ((key: ActorKey) => unknown) | undefined
-  readonly pin: (copy: Pinned["copy"]) => void
+  readonly partitionKey: PartitionKey
 }
 
 const contracts = new WeakMap<object, Contract>()
@@ -66,39 +65,19 @@ const checkNames = (name: string, { requests }: ReplicatedService.AnyContract["r
   throw new TypeError(`the actor "${name}" has a procedure "${taken}"; only Synod's own begin with "${Admin.reserved}"`)
 }
 
-const locating = (
-  name: string,
-  keys: ActorKeys,
-  partitionKey: Contract["partitionKey"],
-): Pick<Contract, "addressOf" | "bucketOf" | "pin"> => {
-  let pinned = partitionKey
-  const textBy = (by: typeof pinned, key: ActorKey) => by === undefined ? keys.textOf(key) : JSON.stringify(by(key))
-  // An actor whose `partitionKey` throws can call no other one directly, so it may live anywhere.
-  const placeBy = (by: typeof pinned, key: ActorKey) =>
-    Result.getOrUndefined(Result.try(() => textBy(by, key))) ?? "null"
-  const driftOf = (key: ActorKey) =>
-    placeBy(pinned, key) === placeBy(partitionKey, key)
-      ? undefined
-      : `the partitionKey of "${name}" uses a table or variable ` +
-        "that has changed since the node started. With several partitions, it may use only constants"
-  return {
-    addressOf: (key) => ({
-      name,
-      text: keys.textOf(key),
-      partition: () => textBy(partitionKey, key),
-      drift: () => driftOf(key),
-    }),
-    bucketOf: (key) => Partition.bucketOf(placeBy(pinned, key)),
-    pin: (copy) => void (pinned = copy),
-  }
-}
-
 const erased = (name: string, options: Options<ActorKey, Rpc.Any>): Contract => {
   const keys = new ActorKeys(name, options.key)
-  const { addressOf, bucketOf, pin } = locating(name, keys, options.partitionKey)
+  const partitionKey = new PartitionKey(name, keys, options.partitionKey)
+  const bucketOf = (key: ActorKey) => partitionKey.bucketOf(key)
+  const addressOf = (key: ActorKey): Address => ({
+    name,
+    text: keys.textOf(key),
+    partition: () => partitionKey.textOf(key),
+    drift: () => partitionKey.driftOf(key),
+  })
   // A node checks the payload first. A client only makes a guess.
   const ofPayload: BucketOf = Object.assign((payload: Schema.Json) => bucketOf(partAt(payload, ["key"]) as ActorKey), {
-    mayBeSlow: options.partitionKey !== undefined && !onlyPicks(options.partitionKey),
+    mayBeSlow: partitionKey.mayBeSlow,
   })
   const rpcs = RpcGroup.make(
     ...options.rpcs.requests.values().map((rpc) => addressed(keys, rpc).annotate(BucketOf, ofPayload)),
@@ -107,7 +86,7 @@ const erased = (name: string, options: Options<ActorKey, Rpc.Any>): Contract => 
   const procedures = Record.fromEntries(rpcs.requests)
   const messages: Contract["messages"] = (key, use) =>
     Record.map(procedures, (rpc) => (payload) => use({ to: addressOf(key), rpc, key, payload }))
-  return { name, keys, rpcs, messages, addressOf, bucketOf, pin, partitionKey: options.partitionKey }
+  return { name, keys, rpcs, messages, addressOf, bucketOf, partitionKey }
 }
 
 /** Makes a contract. */
@@ -115,7 +94,7 @@ export const make = <Name extends string, Key, Rpcs extends Rpc.Any>(
   name: Name,
   options: Options<Key, Rpcs>,
 ): Actor<Name, Key, Rpcs> => {
-  checkOptions(`the actor "${name}"`, options, { key: "any", partitionKey: "function", rpcs: "any" }, "all")
+  checkOptions(`the actor "${name}"`, options, { key: "any", partitionKey: "any", rpcs: "any" }, "all")
   if (!Predicate.hasProperty(options.rpcs, "requests")) {
     throw new TypeError(`the actor "${name}" needs the option "rpcs"; make it with RpcGroup.make`)
   }

@@ -4,12 +4,18 @@
  * @module
  */
 import { Array as Arr, Result, Schema } from "effect"
+import { type Fields, pickedBy } from "../internal/functionText.ts"
 import { violated } from "../internal/invariant.ts"
 import { once } from "../internal/memoize.ts"
 import type { ActorKey, Field } from "../model/ActorKey.ts"
 import { partAt } from "../model/storable/Storable.ts"
 import type { Key, Part } from "../model/table/Key.ts"
-import type { Pinned, Placement } from "../replicated/machine/partitions/Placement.ts"
+import {
+  fingerprintOfFields,
+  type Identity,
+  type Pinned,
+  type Placement,
+} from "../replicated/machine/partitions/Placement.ts"
 import { isRows } from "../replicated/machine/stored/Stored.ts"
 import type { Contract } from "./contract.ts"
 import { sampledKeys } from "./limits.ts"
@@ -28,25 +34,36 @@ const madeUpKeys = (keys: Contract["keys"]): Array<ActorKey> =>
     keys.fromParts(keys.fields.flatMap(({ type }, at) => Arr.rotate(madeUp[type], round + at).slice(0, 1)))
   ).filter<ActorKey>(Schema.is(keys.schema))
 
-const pinningOf = (
-  { addressOf, keys, name, partitionKey, pin }: Contract,
-): Pick<Placement, "driftOf" | "fingerprint" | "pin"> => {
+const declared = (fields: Fields): Identity => {
+  const source = JSON.stringify(fields)
+  return { source, fingerprint: fingerprintOfFields(fields), exact: fingerprintOfFields(fields) }
+}
+
+const ofWholeKey: Identity = { source: undefined, fingerprint: undefined, exact: "the whole key" }
+
+const pinningOf = ({ keys, name, partitionKey }: Contract): Pick<Placement, "code" | "identity" | "pin"> => {
+  const { code, fields } = partitionKey
   let pinned: Result.Result<Pinned, string> | undefined
-  const checked = ({ fingerprint }: Pinned) =>
-    madeUpKeys(keys).some((key) => addressOf(key).drift())
-      ? Result.fail("it uses a cache, a property of a function, or something that has changed since the node started")
-      : Result.succeed(fingerprint)
+  const checked = ({ exact, fingerprint }: Pinned): Result.Result<Identity, string> => {
+    if (madeUpKeys(keys).some((key) => partitionKey.driftOf(key))) {
+      return Result.fail(
+        "it uses a cache, a property of a function, or something that has changed since the node started",
+      )
+    }
+    const picked = pickedBy(String(code))
+    return Result.succeed({ source: String(code), fingerprint, exact: picked ? fingerprintOfFields(picked) : exact })
+  }
   return {
+    code,
     pin: (given) => {
       pinned = given
-      if (Result.isSuccess(given)) pin(given.success.copy)
+      if (Result.isSuccess(given)) partitionKey.pin(given.success.copy)
     },
-    fingerprint: once(() =>
-      partitionKey === undefined
-        ? Result.succeed(undefined)
+    identity: once(() =>
+      code === undefined
+        ? Result.succeed(fields === undefined ? ofWholeKey : declared(fields))
         : Result.flatMap(pinned ?? violated(`the partitionKey of "${name}" is not pinned`), checked)
     ),
-    driftOf: (json) => addressOf(JSON.parse(json)).drift(),
   }
 }
 
@@ -70,8 +87,9 @@ export const placementOf = (contract: Contract): Placement => {
   }
   return {
     bucketOfKey,
-    partitionKey,
     ...pinningOf(contract),
+    driftOf: (json) => partitionKey.driftOf(JSON.parse(json)),
+    mindsOrderOf: (json) => partitionKey.mindsOrderOf(JSON.parse(json)),
     bucketOfRow: ([table, inner], key, row) => table === "system" ? ofSystem(inner, partsOf(key), row) : ofOwnRow(key),
     bucketAt: ([table], key) => table === "system" ? undefined : ofOwnRow(key),
     sampleKeys: (state) => {

@@ -30,3 +30,10 @@ export const crc32 = (text: string, before: number): number => zlib.crc32(text, 
 /** The CRC-32 of bytes, as a signed number. It also works in a web page, more slowly. */
 export const crc32OfBytes = (bytes: Uint8Array, before: number): number =>
   hasBuiltins ? zlib.crc32(bytes, before >>> 0) | 0 : CRC32.buf(bytes, before)
+
+/** The SHA-256 of a text. */
+export const hexDigestOf = (text: string): string => {
+  const hash = new Sha256()
+  hash.add(text)
+  return hash.hex()
+}

@@ -77,6 +77,11 @@ export class ActorKeys {
     return first === undefined ? null : first[0] === undefined ? first[1] : Object.fromEntries(named)
   }
 
+  /** A key with just the fields of its Schema, in that order. */
+  inOrder(key: ActorKey): ActorKey {
+    return key !== null && typeof key === "object" ? this.fromParts(this.partsOf(key)) : key
+  }
+
   /** A key as JSON. Equal keys have the same text, whatever the order of their fields is. */
   textOf(key: ActorKey): string {
     const isStruct = key !== null && typeof key === "object"

@@ -231,7 +231,7 @@ export const layer = (options: Options, fixed?: LogProtocol) =>
     const listed = yield* Clusters.listedIn(settings, ports)
     const deferred = yield* makeDeferredClient
     const partitions = !isFixed && hasActors(options.services) ? yield* Effect.flatten(PartitionsModule) : undefined
-    partitions?.pinPartitionKeys(options.services)
+    if (partitions !== undefined) yield* partitions.pinPartitionKeys(options.services)
     const all = partitions ? [...options.services, partitions.PartitionsServer] : options.services
     const services = yield* buildMiddleware(settings.node, all, deferred)
     const routes = yield* routesOf(options, deferred)

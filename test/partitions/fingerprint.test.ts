@@ -50,6 +50,29 @@ it.each([
   (program, one, other) => expect(of(program.replace("§", one))).not.toBe(of(program.replace("§", other))),
 )
 
+const exactOf = (program: string) => Result.getOrThrow(pinnedOf(new Function(program)())).exact
+
+it.each([
+  ["return (k) => k.split(':').map((s) => s.trim()).find((§) => § !== '')", "s", "part"],
+  ["return ({ name }) => name.split(':').find((§) => § !== '')", "p", "part"],
+  ["return (k) => [k].map((§) => §)[0]", "k", "inner"],
+  ["const n = 2; return (k) => [k].map((§) => § + 1)[0] % n", "n", "m"],
+  ["return (k) => { for (const a of k) k += a; for (const § of k) k += §; return k }", "a", "b"],
+])("the exact fingerprint of %s is the same for %s and %s", (program, one, other) => {
+  expect(exactOf(program.replaceAll("§", one))).toBe(exactOf(program.replaceAll("§", other)))
+})
+
+it.each([
+  ["return (k) => [1].map((§) => k)[0]", "k", "other"],
+  ["const n = 2; return (k) => [k].map((§) => n)[0]", "n", "m"],
+  ["return (k) => { const § = () => k; return §.name + k }", "a", "b"],
+  ["return (k) => (function § () {}).name + k", "a", "b"],
+  ["return (k) => { const § = k; return JSON.stringify({ § }) }", "a", "b"],
+  ["const n = §; return (k) => [k].map((s) => s % n)[0]", "4", "5"],
+])("the exact fingerprint of %s differs for %s and %s", (program, one, other) => {
+  expect(exactOf(program.replaceAll("§", one))).not.toBe(exactOf(program.replaceAll("§", other)))
+})
+
 it("drawn expressions have equal fingerprints exactly if they differ only in names, quotes and comments", () => {
   const dice = new Dice(Effect.runSync(Random.withSeed(Effect.service(Random.Random), 1)))
   const forms = ["(§ + §)", "(§ / §)", "[§ ? § : §]", "[§].at(§)", "[§].join(§)", "`a${§}`", "`b${§}`", "[/a/.test(§)]"]
@@ -62,6 +85,7 @@ it("drawn expressions have equal fingerprints exactly if they differ only in nam
     program.replaceAll("K", "key").replaceAll("C", "/* a constant */ two").replaceAll("'", '"')
   const fingerprints = Array.from(programs, of)
   expect(new Set(fingerprints).size).toBe(programs.size)
+  expect(new Set(Array.from(programs, exactOf)).size).toBe(programs.size)
   expect(Array.from(programs, (program) => of(restyled(program)))).toEqual(fingerprints)
   for (const fn of Array.from(programs, (program) => new Function(program)())) {
     expect(frozenCopyOf(fn)!(3)).toEqual(fn(3))

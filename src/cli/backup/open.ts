@@ -21,7 +21,7 @@ import { isOfManyLeaders } from "../../serve/backup/format.ts"
 import { read } from "../../serve/backup/Reader.ts"
 import * as Protocols from "../../serve/protocols.ts"
 import * as Services from "../../serve/services.ts"
-import { pinPartitionKeys } from "../../services/partitions/fingerprint.ts"
+import { pinPartitionKeys } from "../../services/partitions/pinning.ts"
 import { PartitionsServer } from "../../services/partitions/service.ts"
 import { RocksEngine } from "../../storage/rows/RocksEngine.ts"
 import { Stores } from "../../storage/rows/Store.ts"
@@ -159,9 +159,10 @@ export const open: (
 )
 
 /** The services with which this program reads a backup. That may be of a partition even if the program has no actors. */
-export const ownProgram = Extensions.use(({ services }) => {
-  pinPartitionKeys(services)
-  return Effect.fromResult(
+export const ownProgram = Effect.gen(function* () {
+  const { services } = yield* Extensions
+  yield* pinPartitionKeys(services)
+  return yield* Effect.fromResult(
     compileAll({ id: NodeId.make("offline"), services: [...Services.including(services), PartitionsServer] }),
   )
 })

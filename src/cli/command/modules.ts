@@ -47,6 +47,9 @@ export const lock = Effect.andThen(
 export const measure = lazy<typeof import("../measure.ts")>(() => import("../measure.ts" satisfies string))
 export const members = lazy<typeof import("../members.ts")>(() => import("../members.ts" satisfies string))
 export const messages = lazy<typeof import("../work/messages.ts")>(() => import("../work/messages.ts" satisfies string))
+export const accept = lazy<typeof import("../partitions/accept.ts")>(() =>
+  import("../partitions/accept.ts" satisfies string)
+)
 export const split = lazy<typeof import("../partitions/split.ts")>(() =>
   import("../partitions/split.ts" satisfies string)
 )

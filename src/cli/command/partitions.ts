@@ -1,5 +1,5 @@
 /**
- * `synod partitions`: lists the partitions, splits one, and resumes restored ones.
+ * `synod partitions`: lists the partitions, splits one, resumes restored ones, and accepts rewritten partition keys.
  *
  * @module
  */
@@ -51,6 +51,20 @@ const resume = Command.make(
   }, (effect) => runCommand(Effect.scoped(effect))),
 ).pipe(withJson, Command.withDescription("Checks restored partitions against each other, and lets them serve"))
 
+const accept = Command.make(
+  "accept",
+  client,
+  Effect.fnUntraced(function* (at) {
+    const { accept } = yield* Modules.accept
+    yield* asClient(at, Effect.flatMap(accessOf(at), accept))
+  }),
+).pipe(
+  withJson,
+  Command.withDescription(
+    "Lets this program's partition keys serve, after it has checked that no stored actor would move",
+  ),
+)
+
 export const partitionsCommand = Command.make(
   "partitions",
   client,
@@ -60,5 +74,5 @@ export const partitionsCommand = Command.make(
   Command.withDescription(
     "Lists the partitions with their sizes and load, or splits one. Exits with 1 unless all serve",
   ),
-  Command.withSubcommands([split, resume]),
+  Command.withSubcommands([split, resume, accept]),
 )

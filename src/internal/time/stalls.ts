@@ -6,7 +6,7 @@
  *
  * @module
  */
-import { Effect, type Scope } from "effect"
+import { Effect, Result, type Scope } from "effect"
 import { builtin } from "../builtin.ts"
 
 const tickMs = 500
@@ -62,6 +62,17 @@ const count = (rank: Rank, ticks: number, change: 1 | -1, problem: string): void
   Atomics.store(shared ??= start(problem), limit, active.size === 0 ? noLimit : Math.max(...active.keys()))
 }
 
+/** Loads the inspector only if the way in which this process was started points to a debugger, or is unknown. */
+const isDebugged = (): boolean => {
+  const signs = Result.try(() => {
+    const process = builtin("node:process")
+    const commandLine = builtin("node:fs").readFileSync("/proc/self/cmdline", "utf8")
+    return [commandLine, process.env.NODE_OPTIONS, Reflect.get(process, "moduleLoadList")].join()
+  })
+  const isPossible = Result.isFailure(signs) || /--inspect|NativeModule inspector\b/.test(signs.success)
+  return isPossible && builtin("node:inspector").url() !== undefined
+}
+
 /** Until the scope closes, a longer stall ends the process, unless a debugger may be its cause. Of several limits, the longest counts. */
 export const limitStalls = (
   limitMs: number,
@@ -69,7 +80,7 @@ export const limitStalls = (
   rank: Rank = "usual",
 ): Effect.Effect<void, never, Scope.Scope> =>
   Effect.suspend(() => {
-    if (builtin("node:inspector").url() !== undefined) return Effect.void
+    if (isDebugged()) return Effect.void
     const ticks = Math.min(Math.ceil(limitMs / tickMs) + 1, noLimit)
     return Effect.acquireRelease(
       Effect.sync(() => count(rank, ticks, 1, problem)),

@@ -6,7 +6,7 @@
  */
 import { Exit, Schema, SchemaAST } from "effect"
 import { compiled } from "../../internal/compiled.ts"
-import { isAnyJson } from "../../model/storable/collections.ts"
+import { isAnyJson } from "../../model/storable/declarations.ts"
 import * as SchemaCodec from "../../runtime/SchemaCodec.ts"
 import { partsOf } from "./schemaParts.ts"
 

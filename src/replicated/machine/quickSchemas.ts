@@ -6,7 +6,7 @@
  */
 import { Predicate, type SchemaAST } from "effect"
 import { memoize } from "effect/Function"
-import { isAnyJson } from "../../model/storable/collections.ts"
+import { isAnyJson } from "../../model/storable/declarations.ts"
 import { partAt } from "../../model/storable/Storable.ts"
 import { reachableFrom } from "./schemaParts.ts"
 

@@ -7,7 +7,8 @@ import { Effect, Queue, Result, type Scope, Stream } from "effect"
 import { violated } from "../../internal/invariant.ts"
 import type { Range } from "../../model/Partition.ts"
 import type { Obstacle } from "../machine/Obstacle.ts"
-import { misplacementOf, type Ownership, starting } from "../machine/partitions/Ownership.ts"
+import { misplacementOf } from "../machine/partitions/fit.ts"
+import { type Ownership, starting } from "../machine/partitions/Ownership.ts"
 import { Transfer } from "../machine/partitions/Transfer.ts"
 import type { InstalledState } from "../machine/InstalledState.ts"
 import type { Compiled } from "../machine/Procedure.ts"
@@ -64,7 +65,7 @@ export class LocalPartition {
   /** Why this program's actors cannot spread over partitions, if so. */
   get whyIndivisible(): string | undefined {
     const all = Array.from(this.machine.services.values()).flatMap(({ service }) =>
-      misplacementOf(service, []) ?? this.driftOf(service) ?? []
+      misplacementOf(service, [])?.why ?? this.driftOf(service) ?? []
     )
     return all.length === 0 ? undefined : all.join("; and ")
   }
@@ -72,12 +73,14 @@ export class LocalPartition {
   /** Where this program puts some keys of each type of actor that it can place. */
   sample(): Samples {
     return this.machine.services.values().flatMap(({ service: { name, placement } }) => {
-      if (placement === undefined || Result.isFailure(placement.fingerprint())) return []
+      const identity = placement && Result.getOrUndefined(placement.identity())
+      if (placement === undefined || identity === undefined) return []
       const keys = placement.sampleKeys(this.machine.records.get(name)?.data.stored)
       return [{
         service: name,
-        source: placement.partitionKey?.toString(),
-        fingerprint: Result.getOrThrow(placement.fingerprint()),
+        source: identity.source,
+        fingerprint: identity.fingerprint,
+        accepted: [identity.exact],
         keys: keys.map((key) => [key, placement.bucketOfKey(key)] as const),
       }]
     }).toArray()

@@ -40,6 +40,8 @@ export const Samples = Schema.Array(
     /** The source and the fingerprint of its `partitionKey`, if it has one. */
     source: Schema.optional(Schema.String),
     fingerprint: Schema.optional(Schema.String),
+    /** The exact fingerprints of the partition keys that may serve. Earlier releases noted none. */
+    accepted: Schema.optional(Schema.Array(Schema.String)),
   }),
 )
 export type Samples = typeof Samples.Type

@@ -3,6 +3,6 @@
  *
  * @module
  */
-export { pinPartitionKeys } from "../../services/partitions/fingerprint.ts"
+export { pinPartitionKeys } from "../../services/partitions/pinning.ts"
 export { PartitionsServer } from "../../services/partitions/service.ts"
 export { run } from "./leader.ts"

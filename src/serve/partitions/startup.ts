@@ -3,11 +3,11 @@
  *
  * @module
  */
+import { createHash } from "node:crypto"
 import { Array as Arr, Effect, Equal, Option, Redacted, Stream, Struct } from "effect"
 import { merge, ownerOf, type Partition } from "../../model/Partition.ts"
 import type { Credentials, Incoming } from "../../replicated/wire/partitions.ts"
 import { Partitions } from "../../services/partitions/contract.ts"
-import { digestOf } from "../../services/partitions/fingerprint.ts"
 import type { MembersService } from "../membership/Members.ts"
 import type { Settings } from "../settings/settings.ts"
 import { clientAt, type Duty, persist } from "./duty.ts"
@@ -69,7 +69,8 @@ export const checkAtStart = Effect.fnUntraced(function* (duty: Duty, members: Me
   yield* checkNotReplaced(duty, members.identity().id)
 })
 
-const shortDigestOf = (setting: Redacted.Redacted): string => digestOf(Redacted.value(setting).trim()).slice(0, 3)
+const shortDigestOf = (setting: Redacted.Redacted): string =>
+  createHash("sha256").update(Redacted.value(setting).trim()).digest("hex").slice(0, 3)
 
 export const credentialsOf = ({ secret, token }: Settings): Credentials => ({
   secret: shortDigestOf(secret),

@@ -8,11 +8,11 @@
 import { Iterable, Predicate, Record, Result } from "effect"
 import { memoize } from "effect/Function"
 import { closureOf, withConstants } from "../../internal/closure.ts"
-import { Sha256 } from "../../internal/hashes.ts"
+import { hexDigestOf } from "../../internal/hashes.ts"
 import { messageOf } from "../../internal/messageOf.ts"
 import { type Pinned, placementOf } from "../../replicated/machine/partitions/Placement.ts"
 import type { AnyContract } from "../../replicated/machine/Service.ts"
-import { Outline } from "./outline.ts"
+import { type Naming, Outline } from "./outline.ts"
 
 /** The globals that are the same in every process. */
 const standard =
@@ -48,6 +48,11 @@ interface Captured<A = unknown> {
 /** The functions and objects that were met. Each has one copy, since code may compare them. */
 type Seen = Map<object, Captured>
 
+interface Pass {
+  readonly seen: Seen
+  readonly naming: Naming
+}
+
 const remember = <A>(seen: Seen, value: object, copy: A): A => {
   seen.set(value, { json: seen.size, copy: Object.freeze(copy) })
   return copy
@@ -69,7 +74,8 @@ const surroundingsOf = (fn: object, { isClosed, variables }: Outline) => {
   return { constants, globals: Array.from(variables.keys(), (name) => globals.includes(name) ? name : null) }
 }
 
-const captureFunction = (fn: object, name: string, seen: Seen): Captured<Callable> => {
+const captureFunction = (fn: object, name: string, pass: Pass): Captured<Callable> => {
+  const { naming, seen } = pass
   const prefix = seen.size === 0 ? "" : `${name} > `
   // This stands for a function that calls itself, too. It hides the name and the source, which may change.
   const copy = remember<Callable>(
@@ -81,10 +87,10 @@ const captureFunction = (fn: object, name: string, seen: Seen): Captured<Callabl
     throw new Error(`it uses more than ${maxFunctions} functions`)
   }
   if (/\[native code\]|^\[/.test(String(fn))) throw new Error(`it uses "${name}", which has no source`)
-  const outline = new Outline(String(fn))
+  const outline = new Outline(String(fn), naming)
   if (outline.unstable !== undefined) throw new Error(`it uses "${outline.unstable}" in ${name}`)
   const { constants, globals } = surroundingsOf(fn, outline)
-  const used = constants.map((one) => ({ ...one, ...capture(one.value, prefix + one.name, seen) }))
+  const used = constants.map((one) => ({ ...one, ...capture(one.value, prefix + one.name, pass) }))
   const inner: Callable = withConstants(fn, new Map(used.map(({ copy, name }) => [name, copy])))
   return { json: [outline.text, globals, used.map(({ json, number }) => [number, json])], copy }
 }
@@ -110,10 +116,11 @@ const refilled = (like: object, items: ReadonlyArray<unknown>): object => {
 }
 
 /** Throws if the value could change without showing in its JSON. */
-const capture = (value: unknown, name: string, seen: Seen): Captured => {
+const capture = (value: unknown, name: string, pass: Pass): Captured => {
+  const { seen } = pass
   const known = Predicate.isObjectKeyword(value) ? seen.get(value) : undefined
   if (known !== undefined) return known
-  if (typeof value === "function") return captureFunction(value, name, seen)
+  if (typeof value === "function") return captureFunction(value, name, pass)
   if (value instanceof RegExp && (value.global || value.sticky)) {
     throw new Error(`it uses "${name}", which remembers its last match unless you write it within the function`)
   }
@@ -122,7 +129,7 @@ const capture = (value: unknown, name: string, seen: Seen): Captured => {
   }
   const parts = isPlain(value) ? Object.entries(value) : value
   if (!isCollection(parts)) throw new Error(`it uses "${name}", which is not plain data`)
-  const items = Array.from(parts, (item) => capture(item, name, seen))
+  const items = Array.from(parts, (item) => capture(item, name, pass))
   const kind = isPlain(value) ? "Object" : parts.constructor.name
   return {
     json: [kind, ...items.map(({ json }) => json)],
@@ -130,26 +137,23 @@ const capture = (value: unknown, name: string, seen: Seen): Captured => {
   }
 }
 
+const captured = (fn: object, naming: Naming): Captured<Callable> =>
+  captureFunction(fn, "partitionKey", { seen: new Map(), naming })
+
 /** A function as it was when this was first asked, or why it has no fingerprint. */
 export const pinnedOf: (fn: object) => Result.Result<Pinned, string> = memoize((fn: object) =>
   Result.try({
     try: () => {
-      const { copy, json } = captureFunction(fn, "partitionKey", new Map())
-      return { copy, fingerprint: digestOf(JSON.stringify(json)) }
+      const { copy, json } = captured(fn, "by spelling")
+      const exact = hexDigestOf(JSON.stringify(captured(fn, "by scope").json))
+      return { copy, fingerprint: hexDigestOf(JSON.stringify(json)), exact }
     },
     catch: messageOf,
   })
 )
 
-export const digestOf = (text: string): string => {
-  const hash = new Sha256()
-  hash.add(text)
-  return hash.hex()
-}
-
-/** Call it before these services run, so that a table which they fill is still empty. */
-export const pinPartitionKeys = (services: ReadonlyArray<AnyContract>): void => {
+export const pinAll = (services: ReadonlyArray<AnyContract>): void => {
   for (const placement of services.map(placementOf)) {
-    if (placement?.partitionKey !== undefined) placement.pin(pinnedOf(placement.partitionKey))
+    if (placement?.code !== undefined) placement.pin(pinnedOf(placement.code))
   }
 }

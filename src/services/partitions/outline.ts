@@ -4,7 +4,8 @@
  * @module
  */
 import { type AnyNode, parseExpressionAt } from "acorn"
-import { Predicate, Result } from "effect"
+import { Result } from "effect"
+import { isNode, spellingOf, withUniqueNames } from "./scopes.ts"
 
 /** The members that depend on chance, or on the machine. */
 const unstableMember = /^(random|toLocale\w*|localeCompare)$/
@@ -15,8 +16,6 @@ const parse = (source: string): AnyNode => {
   const asMethod = () => parseExpressionAt(`({${source}})`, 0, options)
   return Result.getOrElse(Result.try(() => parseExpressionAt(`(${source})`, 0, options)), asMethod)
 }
-
-const isNode = (value: unknown): value is AnyNode => Predicate.hasProperty(value, "type") && "start" in value
 
 const isName = (key: AnyNode): boolean =>
   key.type === "Literal" ? key.value === "name" : key.type === "Identifier" && key.name === "name"
@@ -50,6 +49,21 @@ const simplified = (node: AnyNode): AnyNode => {
   }
 }
 
+/** How variables are told apart. Earlier releases went by their spelling, so two callbacks with one parameter name shared it. */
+export type Naming = "by spelling" | "by scope"
+
+/** The name that a node gives to a function or a class, if it does. */
+const functionNameIn = (node: AnyNode): string | undefined => {
+  const [target, value] = node.type === "VariableDeclarator"
+    ? [node.id, node.init]
+    : node.type === "AssignmentExpression" || node.type === "AssignmentPattern"
+    ? [node.left, node.right]
+    : ["id" in node ? node.id : undefined, node]
+  return target?.type === "Identifier" && /Function|Class/.test(String(value?.type))
+    ? spellingOf(target.name)
+    : undefined
+}
+
 export class Outline {
   /** The variables in the order of their first use, each with the members that the code names. `null` stands for any other use. */
   readonly variables = new Map<string, Set<string | null>>()
@@ -60,16 +74,18 @@ export class Outline {
   /** Whether it names nothing but its parameters, as most do. */
   readonly isClosed: boolean
   private functions = 0
+  private readonly functionNames: Array<string> = []
   private mentionsName = false
 
-  constructor(source: string) {
-    const tree = parse(source)
+  constructor(source: string, naming: Naming) {
+    const tree = naming === "by scope" ? withUniqueNames(parse(source)) : parse(source)
     const head = tree.type === "ArrowFunctionExpression" ? this.textOf(tree.params) : ""
     const { size } = this.variables
     const text = this.textOf(tree)
     // Code can read the name of a function that it declares, so a new name may give another result.
     const mayReadNames = this.mentionsName && (this.functions > 1 || tree.type === "FunctionExpression")
-    this.text = mayReadNames ? `${text} ${[...this.variables.keys()]}` : text
+    const names = naming === "by scope" ? this.functionNames : [...this.variables.keys()]
+    this.text = mayReadNames ? `${text} ${names}` : text
     this.isClosed = size === this.variables.size && !/"AssignmentPattern"|"computed"/.test(head)
   }
 
@@ -84,6 +100,8 @@ export class Outline {
 
   private formOf(node: AnyNode): unknown {
     if (/Function|Class/.test(node.type)) this.functions++
+    const functionName = functionNameIn(node)
+    if (functionName !== undefined) this.functionNames.push(functionName)
     this.mentionsName ||= "property" in node ? isName(node.property) : "key" in node && isName(node.key)
     if (node.type === "Identifier") return { variable: this.use(node.name, null) }
     if (node.type === "Literal") return `${typeof node.value} ${node.value}`

@@ -50,6 +50,16 @@ const withNew = (known: Samples, samples: Samples): Samples => [
   ...samples.filter(({ service }) => known.every((one) => one.service !== service)),
 ]
 
+/** A later split takes new keys, but must not forget which versions may serve. */
+const renewed = (known: Samples, samples: Samples): Samples =>
+  withNew(
+    samples.map((sample) => {
+      const earlier = known.find(({ service }) => service === sample.service)
+      return earlier === undefined ? sample : { ...earlier, keys: sample.keys }
+    }),
+    known,
+  )
+
 /** Why a partition can begin neither a split nor a hold now. */
 const whyBusy = ({ heldFor, split }: State, { partition }: Call): string | undefined => {
   if (partition?.mode === "spare") return "it has no actors yet: name a partition that synod partitions lists"
@@ -106,6 +116,13 @@ export const PartitionsServer = ReplicatedService.implement(Partitions, {
       return [{ ...state, samples: withNew(state.samples, samples) }, undefined]
     },
 
+    *Accept(state, { fingerprint, service }) {
+      const samples = state.samples.map((one) =>
+        one.service === service ? { ...one, accepted: [...new Set(one.accepted).add(fingerprint)] } : one
+      )
+      return [{ ...state, samples }, undefined]
+    },
+
     *Split(state, { source, target }, call) {
       if ([state.split?.target, ...state.directory].some((known) => known?.id === target.id)) return [state, undefined]
       const problem = whyBusy(state, call) ?? problemWithTarget(state, target)
@@ -127,7 +144,7 @@ export const PartitionsServer = ReplicatedService.implement(Partitions, {
       if ((yield* splitOf(state, state.epoch, false)).target.id !== target) return yield* refuse(overtaken)
       const epoch = state.epoch + 1
       // Before the first split, a partition key may still change.
-      return [{ ...released(state), epoch, samples: partition ? withNew(samples, state.samples) : samples }, epoch]
+      return [{ ...released(state), epoch, samples: partition ? renewed(state.samples, samples) : samples }, epoch]
     },
 
     *Freeze(state, { epoch, forMs }) {

@@ -43,6 +43,8 @@ import * as OwnRouter from "../../serve/ownRouter.ts"
 import * as Partitions from "../../serve/partitions/node.ts"
 import type { ServerDiskService } from "../../serve/ServerDisk.ts"
 import type { Settings } from "../../serve/settings/settings.ts"
+import * as Fingerprints from "../../services/partitions/fingerprint.ts"
+import { FingerprintModule } from "../../services/partitions/pinning.ts"
 import { type Contents, Storage, StorageError, type StorageService } from "../../storage/mod.ts"
 import { SqliteDisk } from "../../storage/sqlite/serve.ts"
 import { NodeDown } from "../simulation/Cluster.ts"
@@ -272,6 +274,7 @@ const serve = Effect.fnUntraced(
       Context.add(ByzantineModule, Effect.succeed(ByzantineNode)),
       Context.add(RouterModule, Effect.succeed(OwnRouter)),
       Context.add(PartitionsModule, Effect.succeed(Partitions)),
+      Context.add(FingerprintModule, Effect.succeed(Fingerprints)),
       Context.add(MaxMemoryBytes, maxBytes),
       Context.add(Timers, timeLimits ? withTimeLimits(timers, gate) : timers),
       Context.merge(references),

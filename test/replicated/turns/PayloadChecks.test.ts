@@ -3,7 +3,8 @@ import { Context, Duration, Effect, Exit, Fiber, Layer, Logger, References, Sche
 import { Rpc, RpcGroup, RpcMiddleware } from "effect/rpc"
 import { Actor } from "@synod/synod"
 import { busyFor, TestCluster } from "@synod/synod/testing"
-import { onlyPicks } from "../../../src/replicated/machine/partitions/Placement.ts"
+import { PartitionKey } from "../../../src/actors/PartitionKey.ts"
+import { ActorKeys } from "../../../src/model/ActorKey.ts"
 import { isSurelyQuick } from "../../../src/replicated/machine/quickSchemas.ts"
 
 const formOf = (ms: Schema.Codec<number>) =>
@@ -126,11 +127,13 @@ it.effect("an endless partitionKey costs only its own call", () => {
   )
 })
 
-it("only a function that picks fields is surely quick", () => {
-  type Pick = (key: { team: string; name: string }) => unknown
-  const picking: Array<Pick> = [({ team }) => team, (key) => [key.team, key.name]]
+it("only declared fields, and a function that picks them, are surely quick", () => {
+  const keys = new ActorKeys("Room", Schema.Struct({ team: Schema.String, name: Schema.String }))
+  type Pick = string | ((key: { team: string; name: string }) => unknown)
+  const picking: Array<Pick> = ["team", ({ team }) => team, (key) => [key.team, key.name]]
   const computing: Array<Pick> = [({ team }) => team.trim(), ({ team = String(1) }) => team, String]
-  expect([...picking, ...computing].filter(onlyPicks)).toEqual(picking)
+  const isQuick = (pick: Pick) => !new PartitionKey("Room", keys, pick as never).mayBeSlow
+  expect([...picking, ...computing].filter(isQuick)).toEqual(picking)
 })
 
 const matching = (pattern: RegExp) => Schema.String.check(Schema.isPattern(pattern))

@@ -6,7 +6,7 @@
 import { Cause, Exit, Predicate, Result, Struct } from "effect"
 import { counted, sizeOf } from "../../../internal/counted.ts"
 import { messageOf } from "../../../internal/messageOf.ts"
-import { contains, type Range } from "../../../model/Partition.ts"
+import type { Range } from "../../../model/Partition.ts"
 import type { RowStores } from "../../../model/RowStore.ts"
 import { partAt } from "../../../model/storable/Storable.ts"
 import * as Partitions from "../../wire/partitions.ts"
@@ -14,9 +14,9 @@ import { toPart, toWriteSet } from "../Chain.ts"
 import { indexInWords } from "../codec/Placement.ts"
 import { toBatch } from "../commands/packing.ts"
 import { snapshotFirst } from "../commands/results.ts"
-import { misplacementOf } from "../partitions/Ownership.ts"
+import { type Checked, checkPlacement } from "../partitions/checkPlacement.ts"
 import type { Compiled } from "../Procedure.ts"
-import { importing, tablesIn } from "../rows/StoredTables.ts"
+import { importing } from "../rows/StoredTables.ts"
 import type { Watchdog } from "../slice.ts"
 import * as Image from "../snapshot/Image.ts"
 import { costOfRow, type Work } from "../snapshot/Work.ts"
@@ -25,7 +25,7 @@ import { StateMachine } from "../StateMachine.ts"
 import { isRows } from "../stored/Stored.ts"
 import type { StoredState } from "../StoredState.ts"
 import { type Faults, inspect, type Report, type TableReport } from "./inspect.ts"
-import { Meter, offline, type Room } from "./room.ts"
+import { Meter, offline, type Resources, type Room } from "./room.ts"
 import { storedStateOf } from "./Upkeep.ts"
 
 /** One thing that a deploy would meet. */
@@ -184,27 +184,16 @@ const ofTransactions = ({ nowMs, transactions }: StateMachine, service: string):
 
 const changesData = ({ kind }: OfService): boolean => kind === "migration" || kind === "index"
 
-/** Whether this version would look for any row of a service in another partition. A node compares only fingerprints and samples. */
-function* ofPlacement({ ownership, records }: StateMachine, service: Compiled): Work<ReadonlyArray<Finding>> {
-  const [own, { name, placement }] = [ownership?.own, service]
-  if (ownership === undefined || own === undefined) return []
-  const found = (text: string): ReadonlyArray<Finding> => [{ service: name, kind: "unserved", fails: true, text }]
-  const misplacement = misplacementOf(service, ownership.state.samples)
-  if (misplacement !== undefined) return found(misplacement)
-  if (placement === undefined) return []
-  if (own.isSweeping) return found("its partitionKey cannot be checked during a split: try again when that has ended")
-  for (const { path, rows } of tablesIn(records).filter(({ service }) => service === name)) {
-    for (const [key, row] of rows.entries()) {
-      yield costOfRow
-      if (contains(own, placement.bucketOfRow(path, key, row.stored))) continue
-      return found(
-        `this version would look for the row ${JSON.stringify(key)} of ${path.join(".")} in another partition: ` +
-          "go back to the earlier partitionKey",
-      )
-    }
-  }
-  return []
+function* ofPlacement(machine: StateMachine, service: Compiled): Work<ReadonlyArray<Finding>> {
+  const { acceptable, misplacement, problem, strays } = yield* checkPlacement(machine, service)
+  const found = (text: string, fails = true): Finding => ({ service: service.name, kind: "unserved", fails, text })
+  const refusal = problem ?? misplacement
+  return refusal === undefined ? strays.map((text) => found(text, acceptable !== undefined)) : [found(refusal)]
 }
+
+/** Old commands die again as they did the first time, so it reports no defects. */
+const offlineMachine = (program: ReadonlyArray<Compiled>, resources: Resources): StateMachine =>
+  new StateMachine(program, () => {}, () => {}, undefined, undefined, undefined, resources)
 
 /** Holds a program against a snapshot, if there is one, and the commands after it. `room` is what the nodes have. */
 export function* preflight(
@@ -215,8 +204,7 @@ export function* preflight(
   watchdog?: Watchdog,
 ): Work<Preflight> {
   const resources = { ...offline(room), watchdog }
-  // Old commands die again as they did the first time.
-  const machine = new StateMachine(program, () => {}, () => {}, undefined, undefined, undefined, resources)
+  const machine = offlineMachine(program, resources)
   let [grown, rewritten] = [0, 0]
   const [services, findings]: [Array<Preflight["services"][number]>, Array<Finding>] = [[], []]
   try {
@@ -255,4 +243,19 @@ export function* preflight(
   findings.push(...ofDisk(grown, rewritten, resources.allowance.room.diskBytes))
   const own = machine.ownership?.own
   return { services, findings, ...own && { partition: Struct.pick(own, ["number", "from", "to"]) } }
+}
+
+/** Holds only the partition keys of a program against such data. Throws if that is unreadable. */
+export function* checkPlacements(
+  program: ReadonlyArray<Compiled>,
+  snapshot: Source | undefined,
+  commands: Iterable<unknown>,
+): Work<ReadonlyArray<Checked & { readonly service: string }>> {
+  const machine = offlineMachine(program, offline(undefined))
+  yield* replay(machine, snapshot, commands)
+  const all = []
+  for (const { service } of machine.services.values()) {
+    all.push({ service: service.name, ...yield* checkPlacement(machine, service) })
+  }
+  return all
 }

@@ -9,6 +9,7 @@ import * as Wire from "../../wire/partitions.ts"
 import type { Obstacle } from "../Obstacle.ts"
 import type { Compiled, Procedure } from "../Procedure.ts"
 import type { OwnPartition } from "../Service.ts"
+import { mayBeDoubled, misplacementOf } from "./fit.ts"
 
 /** A call, a query or a watch. */
 export interface Asked {
@@ -29,25 +30,9 @@ export const starting: Obstacle = pause("this node has just started, and is aski
 
 const hasSender = Schema.is(Schema.Struct({ sender: Wire.Sender }))
 
-/** Why this version of a service might look for its actors in other partitions than theirs; `undefined` if it will not. */
-export const misplacementOf = (
-  { name, placement }: Pick<Compiled, "name" | "placement">,
-  samples: Wire.Samples,
-): string | undefined => {
-  const fingerprint = placement?.fingerprint()
-  if (fingerprint?._tag === "Failure") {
-    return `the partitionKey of "${name}" could change unnoticed, because ${fingerprint.failure}. With several partitions, ` +
-      "it may use only constants of plain data, and small functions of your own"
-  }
-  const sampled = samples.find(({ service }) => service === name)
-  if (sampled === undefined) return undefined
-  const isSame = sampled.fingerprint === fingerprint?.success &&
-    sampled.keys.every(([key, bucket]) => placement?.bucketOfKey(key) === bucket)
-  if (isSame) return undefined
-  return `this version gives "${name}" another partitionKey, or changes a function or constant that it uses. That cannot ` +
-    `change after a split. The data is kept: go back to the earlier helpers, tables and compiler, ` +
-    `and to the partitionKey that was ${sampled.source ?? "left out"}`
-}
+const doubled = ({ name }: Compiled): string =>
+  `an earlier release chose the partition of a "${name}" by the order of its key's fields, so some actors may have a second ` +
+  "state. All are kept: run preflight to list them"
 
 /** What a partition owns, in one state of its log. */
 export class Ownership {
@@ -104,7 +89,7 @@ export class Ownership {
   misfitOf(service: Compiled): Obstacle | undefined {
     const { misfits, own, state: { samples } } = this
     if (own === undefined || misfits.has(service)) return misfits.get(service)
-    const why = misplacementOf(service, samples)
+    const why = misplacementOf(service, samples)?.why
     const isNew = service.placement !== undefined && samples.every((sampled) => sampled.service !== service.name)
     const misfit = why !== undefined ? { why, isLasting: true } : isNew ? unsampled : undefined
     misfits.set(service, misfit)
@@ -113,7 +98,11 @@ export class Ownership {
 
   warningsOf(services: ReadonlyArray<Compiled>): ReadonlyArray<string> {
     if (this.own?.mode === "replaced") return [`this partition ${Wire.whyIdle.replaced}`]
-    return services.map((service) => this.misfitOf(service)).flatMap((misfit) => misfit?.isLasting ? [misfit.why] : [])
+    return services.flatMap((service) => {
+      const misfit = this.misfitOf(service)
+      if (misfit?.isLasting === true) return [misfit.why]
+      return this.own !== undefined && mayBeDoubled(service, this.state.samples) ? [doubled(service)] : []
+    })
   }
 
   private refusalOf(

@@ -6,6 +6,7 @@
  */
 import { Context, type Result, type Schema } from "effect"
 import type * as Rpc from "effect/rpc/Rpc"
+import type { Fields } from "../../../internal/functionText.ts"
 import type { Key } from "../../../model/table/Key.ts"
 import type { Stored } from "../../../model/table/Rows.ts"
 import type { AnyContract } from "../Service.ts"
@@ -17,9 +18,6 @@ export interface BucketOf {
   readonly mayBeSlow?: boolean
 }
 
-/** Whether a function surely has no call and no loop. Only speed depends on this. */
-export const onlyPicks = (pick: object): boolean => /^[\w\s(){},:]+=>[\w\s.,[\]]+$/.test(String(pick))
-
 /** Annotates a procedure. In a service with a `Placement`, one without it concerns all buckets of a partition. */
 export const BucketOf: Context.Reference<BucketOf | undefined> = Context.Reference<BucketOf | undefined>(
   "@synod/synod/replicated/BucketOf",
@@ -30,7 +28,20 @@ export const BucketOf: Context.Reference<BucketOf | undefined> = Context.Referen
 export interface Pinned {
   readonly copy: (key: unknown) => unknown
   readonly fingerprint: string
+  readonly exact: string
 }
+
+/** Tells the partition key of one version from that of another. */
+export interface Identity {
+  /** For people. `undefined` stands for the whole key. */
+  readonly source: string | undefined
+  /** The only one that earlier releases compare. It also changes with some names of variables. */
+  readonly fingerprint: string | undefined
+  /** It is the same for declared fields, and for a function that only picks those. */
+  readonly exact: string
+}
+
+export const fingerprintOfFields = (fields: Fields): string => `fields ${JSON.stringify(fields)}`
 
 /** All data of such a service must be rows of tables. */
 export interface Placement {
@@ -41,11 +52,13 @@ export interface Placement {
   /** The key is that of an actor, as JSON. */
   readonly bucketOfKey: (key: string) => number
   /** The function that gives partition keys, if there is one. */
-  readonly partitionKey: object | undefined
+  readonly code: object | undefined
   /** From now on, buckets follow from this copy of that function, if there is one. */
   readonly pin: (pinned: Result.Result<Pinned, string>) => void
-  /** The fingerprint of the pinned function, or why it cannot be trusted. */
-  readonly fingerprint: () => Result.Result<string | undefined, string>
+  /** The identity of its partition key, or why its function cannot be trusted. */
+  readonly identity: () => Result.Result<Identity, string>
+  /** Whether earlier releases chose the bucket of this key by the order of a caller's fields. */
+  readonly mindsOrderOf: (key: string) => boolean
   /** Why the function no longer leads to the bucket of this key; `undefined` if it does. */
   readonly driftOf: (key: string) => string | undefined
   /** Some keys of this state, and some made-up ones. */

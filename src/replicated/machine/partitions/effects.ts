@@ -10,7 +10,7 @@ import { storedStateOf } from "../deploy/Upkeep.ts"
 import type { MachineState } from "../MachineState.ts"
 import type { ServiceInstance } from "../ServiceInstance.ts"
 import type { Data, StoredState } from "../StoredState.ts"
-import { misplacementOf } from "./Ownership.ts"
+import { misplacementOf } from "./fit.ts"
 import { applyTo, type Page, parse } from "./Page.ts"
 
 interface Effects {

@@ -8,13 +8,13 @@ import { NodeId } from "../../../model/NodeId.ts"
 import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
 import { atClientPort } from "../../../replicated/client/Discovery.ts"
 import { make, ReplicatedClient } from "../../../replicated/client/ReplicatedClient.ts"
-import { misplacementOf } from "../../../replicated/machine/partitions/Ownership.ts"
+import { misplacementOf } from "../../../replicated/machine/partitions/fit.ts"
 import { placementOf } from "../../../replicated/machine/partitions/Placement.ts"
 import { Machine } from "../../../replicated/replica/core.ts"
 import { HeapShare } from "../../../serve/limits.ts"
 import { builtIn } from "../../../serve/protocols.ts"
 import { builtIn as builtInServices } from "../../../serve/services.ts"
-import { pinPartitionKeys } from "../../../services/partitions/fingerprint.ts"
+import { pinAll } from "../../../services/partitions/fingerprint.ts"
 import * as Site from "../../cluster/Site.ts"
 import { Dice } from "../../faults/Dice.ts"
 import type { Knobs } from "../../simulation/Knobs.ts"
@@ -204,9 +204,9 @@ export const onPartitions = (subjects: ReadonlyArray<Subject>): Subject => {
   const drawSuite = Effect.gen(function* () {
     const program = { ...yield* ProgramUnderTest, obstacle: "only days of one cluster run such code" }
     const all = [...program.services, ...actors.map(({ service }) => service)]
-    pinPartitionKeys(all)
+    pinAll(all)
     const refusals = all
-      .flatMap((service) => misplacementOf({ name: service.name, placement: placementOf(service) }, []) ?? [])
+      .flatMap((service) => misplacementOf({ name: service.name, placement: placementOf(service) }, [])?.why ?? [])
     if (actors.length === 0 || refusals.length > 0) {
       const alone = suiteOf(CanaryServer, undefined, program)
       const omitted = [...alone.omitted, ...refusals.map((why) => `your actors in a split: ${why}`)]

@@ -1,0 +1,49 @@
+/**
+ * `synod partitions accept`: lets this program's partition keys serve, once it has found every stored actor in its place.
+ *
+ * @module
+ */
+import { Effect } from "effect"
+import { rest } from "../../internal/time/rest.ts"
+import type { Partition } from "../../model/Partition.ts"
+import { checkPlacements } from "../../replicated/machine/deploy/preflight.ts"
+import { inSlices } from "../../replicated/replica/core.ts"
+import { PartitionRefused, Partitions } from "../../services/partitions/contract.ts"
+import { fetchBackup } from "../backup/fetch.ts"
+import { ownProgram, temporaryStores } from "../backup/open.ts"
+import type { ClusterAccess } from "../cluster.ts"
+import { allPartitions, atPartition, hasSplit } from "../deployment.ts"
+import { Extensions } from "../Extensions.ts"
+import { print } from "../output.ts"
+
+const refuse = (problem: string) => new PartitionRefused({ problem: `nothing was accepted: ${problem}` })
+
+const check = Effect.fnUntraced(function* (access: ClusterAccess, partition: Partition) {
+  const { decided: { slots, snapshot: { end, parts } } } = yield* fetchBackup({ ...access, partition })
+  const snapshot = end === 0 ? undefined : { parts, stores: yield* Effect.orDie(temporaryStores()) }
+  const checked = yield* inSlices(checkPlacements(yield* ownProgram, snapshot, slots.flat()), rest)
+  return checked.map((one) => ({ ...one, partition }))
+}, Effect.scoped)
+
+/** It checks all partitions before it changes any. */
+export const accept = Effect.fnUntraced(function* (access: ClusterAccess) {
+  if ((yield* Extensions).services.length === 0) return yield* refuse("run this command with your own program")
+  const partitions = yield* allPartitions
+  const all = (yield* Effect.forEach(partitions, (partition) => check(access, partition))).flat()
+  if ((yield* allPartitions).length > partitions.length) return yield* refuse(hasSplit)
+  for (const { partition, problem, service } of all) {
+    if (problem !== undefined) return yield* refuse(`in partition ${partition.number}, ${service}: ${problem}`)
+  }
+  const accepted = new Set<string>()
+  for (const { acceptable: fingerprint, partition, service } of all) {
+    if (fingerprint === undefined) continue
+    yield* atPartition(partition, Effect.flatMap(Partitions.client, ({ Accept }) => Accept({ service, fingerprint })))
+    accepted.add(service)
+  }
+  yield* print(
+    { accepted: [...accepted] },
+    accepted.size === 0
+      ? "There is nothing to accept: this program's partition keys may serve already."
+      : `Checked every stored actor. This program's partitionKey of ${[...accepted].join(", ")} may serve now.`,
+  )
+})

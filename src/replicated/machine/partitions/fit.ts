@@ -1,0 +1,60 @@
+/**
+ * Decides whether a version of a service looks for its actors where they are, by what its partition has noted of the partition key.
+ *
+ * @module
+ */
+import { Result } from "effect"
+import { pickedBy } from "../../../internal/functionText.ts"
+import type { Samples } from "../../wire/partitions.ts"
+import type { Compiled } from "../Procedure.ts"
+import { fingerprintOfFields, type Identity } from "./Placement.ts"
+
+type Placed = Pick<Compiled, "name" | "placement">
+type Sample = Samples[number]
+
+/** Why a version does not fit. */
+export interface Misplacement {
+  readonly why: string
+  /** Its exact fingerprint, if nothing but that speaks against it. An operator may then accept it. */
+  readonly acceptable?: string
+}
+
+const sampleOf = ({ name }: Placed, samples: Samples): Sample | undefined =>
+  samples.find(({ service }) => service === name)
+
+const isKnown = ({ exact, fingerprint }: Identity, sample: Sample): boolean => {
+  if (sample.fingerprint === fingerprint || sample.accepted?.includes(exact) === true) return true
+  const picked = sample.source === undefined ? undefined : pickedBy(sample.source)
+  return picked !== undefined && fingerprintOfFields(picked) === exact
+}
+
+const changed = (name: string, { source = "left out" }: Sample): string =>
+  `this version gives "${name}" another partitionKey, or changes a function or constant that it uses. That cannot change ` +
+  `after a split. The data is kept: go back to the earlier helpers, tables and compiler, and to the partitionKey that was ${source}`
+
+/** `undefined` if this version will look for its actors in their own partitions. */
+export const misplacementOf = (service: Placed, samples: Samples): Misplacement | undefined => {
+  const { name, placement } = service
+  const identity = placement?.identity()
+  if (identity !== undefined && Result.isFailure(identity)) {
+    const cure = "With several partitions, it may use only constants of plain data, and small functions of your own"
+    return { why: `the partitionKey of "${name}" could change unnoticed, because ${identity.failure}. ${cure}` }
+  }
+  const sample = sampleOf(service, samples)
+  if (sample === undefined) return undefined
+  const why = changed(name, sample)
+  if (identity === undefined || sample.keys.some(([key, bucket]) => placement?.bucketOfKey(key) !== bucket)) {
+    return { why }
+  }
+  if (isKnown(identity.success, sample)) return undefined
+  const cure = 'If it gives every key the same result as before, run "synod partitions accept" with this version'
+  return { why: `${why}. ${cure}`, acceptable: identity.success.exact }
+}
+
+/** Whether earlier releases could put an actor of this service into two partitions. */
+export const mindsOrder = (service: Placed, samples: Samples): boolean =>
+  sampleOf(service, samples)?.keys.some(([key]) => service.placement?.mindsOrderOf(key)) === true
+
+/** Whether such a release has split its actors, and no operator has looked at them since. */
+export const mayBeDoubled = (service: Placed, samples: Samples): boolean =>
+  sampleOf(service, samples)?.accepted === undefined && mindsOrder(service, samples)

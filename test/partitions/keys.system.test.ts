@@ -1,0 +1,143 @@
+/** Partition keys that are declared, rewritten, or sensitive to the order of fields, on a cluster that has split. */
+import process from "node:process"
+import { expect, it } from "@effect/vitest"
+import { Effect, Exit, Fiber, Result, Schema } from "effect"
+import { Rpc, RpcGroup } from "effect/rpc"
+import { onTestFinished, vi } from "vitest"
+import { Actor } from "@synod/synod"
+import { TestCluster } from "@synod/synod/testing"
+import { ActorKeys } from "../../src/model/ActorKey.ts"
+import { LocalPartition } from "../../src/replicated/replica/LocalPartition.ts"
+import { synod, temporaryDirectory } from "../cli/program.ts"
+import { launch, type Node, purses, scenario, start, succeed, until } from "./deployment.ts"
+import { at, first, fourth, inCluster, keysIn } from "./fixture.ts"
+import { awaitSplit, beginSplit } from "../../src/services/partitions/operator.ts"
+
+const key = Schema.Struct({ team: Schema.String, site: Schema.String, name: Schema.String })
+const rpcs = RpcGroup.make(Rpc.make("Join", { success: Schema.Int }))
+type PartitionKey = NonNullable<Actor.Options<typeof key.Type, never>["partitionKey"]>
+
+const Room = Actor.make("Room", { key, rpcs, partitionKey: "team" })
+const rooms = (partitionKey: PartitionKey) =>
+  Actor.implement(Actor.make("Room", { key, rpcs, partitionKey }), {
+    state: Schema.Int,
+    initial: 0,
+    handlers: { Join: (_, room) => room.update((count) => count + 1) },
+  })
+
+const hallOf = (team: string) => ({ team, site: "home", name: "hall" })
+const joinAll = (teams: ReadonlyArray<string>) =>
+  Effect.flatMap(Room.client, (room) => Effect.forEach(teams, (team) => room(hallOf(team)).Join()))
+
+const deploy = (partitionKey: PartitionKey) =>
+  Effect.forEach([0, 1], (number) => at(number, TestCluster.use(({ deploy }) => deploy([rooms(partitionKey)]))))
+
+/** Earlier releases noted no exact fingerprint. */
+const sampleAsEarlier = () => {
+  const { sample } = LocalPartition.prototype
+  const spy = vi.spyOn(LocalPartition.prototype, "sample").mockImplementation(function (this: LocalPartition) {
+    return sample.call(this).map(({ accepted: _, ...rest }) => rest)
+  })
+  onTestFinished(() => spy.mockRestore())
+}
+
+const versions: Record<string, PartitionKey> = { names: "team", function: ({ team }) => team }
+
+for (const [from, release] of [["function", "an earlier"], ["function", "this"], ["names", "this"]] as const) {
+  inCluster(`after a split by ${from} under ${release} release, names and functions replace each other`, function* () {
+    if (release === "an earlier") sampleAsEarlier()
+    yield* TestCluster.split
+    expect(yield* joinAll([first, fourth])).toEqual([1, 1])
+    for (const [round, partitionKey] of (["team", (own) => own.team, "team"] satisfies Array<PartitionKey>).entries()) {
+      yield* deploy(partitionKey)
+      expect(yield* joinAll([first, fourth])).toEqual([round + 2, round + 2])
+    }
+    for (const other of ["name", ["team"], ["team", "site"]] as const) {
+      yield* deploy(other)
+      expect((yield* Effect.flip(joinAll([first]))).message).toContain("another partitionKey")
+    }
+  }, { services: [rooms(versions[from]!)] })
+}
+
+it("a name that is no field of the key is refused", () => {
+  expect(() => rooms("tean" as never)).toThrow(/the partitionKey of "Room" names "tean".*Did you mean "team"/)
+  expect(() => Actor.make("One", { key: Schema.String, rpcs, partitionKey: "length" as never })).toThrow(/no field/)
+})
+
+// ---------------------------------------------------------------------------------------------------------------------
+// With real nodes, and the operator's commands.
+
+const splitTwo = Effect.fnUntraced(function* (partitionKey: PartitionKey) {
+  const services = [purses(), rooms(partitionKey)]
+  const [zero, one] = [yield* start("zero", {}, services), yield* start("one", { partition: 1 }, services)]
+  yield* awaitSplit(zero.client, yield* beginSplit(zero.client, one.client))
+  return [zero, one] as const
+})
+
+const runWith = Effect.fnUntraced(function* (partitionKey: PartitionKey, node: Node, ...command: Array<string>) {
+  const { fiber, said } = yield* launch([purses(), rooms(partitionKey)], ...command, ...node.flags)
+  const code = Exit.isFailure(yield* Fiber.await(fiber)) ? 1 : process.exitCode ?? 0
+  process.exitCode = 0
+  return `${yield* said}\nexit ${code}`
+})
+
+scenario("an operator can accept a rewritten function, unless a stored actor would move", function* () {
+  const [zero, one] = yield* splitTwo(({ team }) => team.trim())
+  const teams = keysIn(0, 256, 20)
+  yield* Effect.provide(joinAll([...teams, fourth]), zero.context)
+  const rewritten: PartitionKey = ({ team }) => team.trimStart().trimEnd()
+  const moving: PartitionKey = ({ team }) => team === fourth ? first : team.trim()
+
+  expect(yield* runWith(moving, zero, "partitions", "accept")).toMatch(/nothing was accepted: in partition 1.*exit 1/s)
+  expect(yield* runWith("name", zero, "partitions", "accept")).toMatch(/nothing was accepted.*exit 1/s)
+  expect(yield* runWith(rewritten, zero, "preflight")).toMatch(/FAILS.*synod partitions accept.*exit 1/s)
+  expect(yield* runWith(rewritten, zero, "partitions", "accept")).toMatch(/of Room may serve now.\nexit 0/)
+  expect(yield* runWith(rewritten, zero, "preflight")).toMatch(/exit 0$/)
+  expect(yield* runWith(moving, zero, "preflight")).toMatch(/exit 1$/)
+
+  yield* Effect.andThen(one.stop, one.startAgain([purses(), rooms(rewritten)]))
+  expect(yield* Effect.provide(joinAll([fourth]), zero.context)).toEqual([teams.includes(fourth) ? 3 : 2])
+})
+
+/** Its result has the fields in the order of its argument. */
+const withoutName = (({ name: _, ...rest }: typeof key.Type) => rest) as never
+
+const joinBothWays = (node: Node) =>
+  Effect.forEach(
+    ["a", "b", "c", "d", "e", "f"],
+    (team) =>
+      Effect.forEach([{ team, site: "home", name: "hall" }, { site: "home", name: "hall", team }], (key) =>
+        Effect.map(node.client.call({ service: "Room", procedure: "Join", payload: { key, payload: null } }), (exit) =>
+          Object(exit).value)),
+  )
+
+scenario("the order of a key's fields does not choose the partition", function* () {
+  const [zero] = yield* splitTwo(withoutName)
+  expect(yield* joinBothWays(zero)).toEqual(Array(6).fill([1, 2]))
+})
+
+scenario("actors that an earlier release has doubled by that order are reported, and kept", function* () {
+  sampleAsEarlier()
+  const unordered = vi.spyOn(ActorKeys.prototype, "inOrder").mockImplementation((key) => key)
+  onTestFinished(() => unordered.mockRestore())
+  const [zero] = yield* splitTwo(withoutName)
+  const doubled = (yield* joinBothWays(zero)).filter(([, second]) => second === 1).length
+  expect(doubled).toBeGreaterThan(0)
+  unordered.mockRestore()
+
+  const warnings = Effect.map(
+    zero.client.status,
+    (all) => all.flatMap(({ status }) => Result.getOrThrow(status).warnings),
+  )
+  expect(yield* warnings).toEqual([expect.stringContaining("some actors may have a second state")])
+  const report = yield* runWith(withoutName, zero, "preflight")
+  expect(report.match(/FAILS {2}Room: the row \[.*"hall"\] of actors belongs to another/g)).toHaveLength(doubled)
+
+  expect(yield* runWith(withoutName, zero, "partitions", "accept")).toMatch(/exit 0$/)
+  yield* until(warnings, ({ length }) => length === 0)
+  expect(yield* runWith(withoutName, zero, "preflight")).toMatch(/note {3}Room: the row .*exit 0$/s)
+  const backup = `${temporaryDirectory()}/set`
+  yield* succeed("backup", backup, ...zero.flags)
+  const { code, out } = yield* Effect.promise(() => synod("export", "Room.actors", "--from", backup))
+  expect([code, out.trim().split("\n").length]).toEqual([0, 6 + doubled])
+})
