@@ -1,7 +1,9 @@
 /** New code meets old data. */
 import { describe, expect, it } from "@effect/vitest"
-import { Effect, HashMap, Option, Result, Schema, SchemaTransformation } from "effect"
+import { Effect, HashMap, Option, Record, Result, Schema, SchemaTransformation } from "effect"
 import { Migration, Table } from "@synod/synod"
+import { isNote } from "../../../src/model/table/Definition.ts"
+import { definedBy } from "../../../src/model/table/schema.ts"
 import { fieldsReadBy } from "../../../src/replicated/machine/codec/Placement.ts"
 import { Deployed } from "../Deployed.ts"
 
@@ -339,6 +341,36 @@ describe("An index", () => {
     const exact = upper.deploy(Exact, none(Exact))
     exact.settle()
     expect([exact.look(idOf("USER7")), exact.look(idOf("user7"))]).toEqual([undefined, 7])
+  })
+
+  describe("of a large table", () => {
+    const by = (own: Table.IndexSelectors<typeof User.Type>[string]) => Table.schema(User, { key, indexes: { own } })
+    const Summed = by(({ id }) => (id + 1) * Number(id !== 1401))
+    const Regrouped = by(({ id }) => id + 1 * Number(id !== 1401))
+    const countOf = (equals: Table.Key) => (all: typeof Summed.Type) => Table.count(all, { index: "own", equals })
+    const built = (Own: typeof Summed) => new Deployed(Own, none(Own)).do(Table.setMany(users(1500)))
+
+    it("is rebuilt if only parentheses have changed, and only one row shows it", () => {
+      const service = built(Summed).deploy(Regrouped, none(Regrouped))
+      expect(() => service.look(countOf(0))).toThrow("is being rebuilt")
+      service.settle()
+      expect(service.look(countOf(0))).toBe(0)
+    })
+
+    it("stays when names replace a function that picks them", () => {
+      const Declared = by("email")
+      const service = built(by((user) => user.email)).deploy(Declared, none(Declared))
+      expect(service.look(countOf("user7"))).toBe(1)
+    })
+
+    it("that an earlier release has built serves at once, and gets its exact fingerprint in one step", () => {
+      const Earlier = by(({ id }) => (id + 1) * Number(id !== 1401))
+      const { header } = definedBy(Earlier)
+      Object.assign(header, { built: Record.filter(header.built, (_, entry) => !isNote(entry)) })
+      const service = built(Earlier).deploy(Summed, none(Summed))
+      expect([service.look(countOf(0)), service.settle()]).toEqual([1, 1])
+      expect(() => service.deploy(Regrouped, none(Regrouped)).look(countOf(0))).toThrow("is being rebuilt")
+    })
   })
 
   it("of weights is not trusted after its function has changed for one row", () => {
