@@ -31,7 +31,9 @@ const originOf = memoizeLast((url) => URL.parse(url)?.origin)
 
 /** The URL of a request, as its routes get it. It may be invalid. */
 export const urlOf = (incoming: IncomingMessage): string => {
-  const { headers: { host }, url = "/" } = incoming
+  const { headers: { host }, url: sent = "/" } = incoming
+  // The parser of URLs would take a backslash for a slash. For a proxy it is part of a segment, as RFC 3986 has it.
+  const url = sent.includes("\\") ? sent.replace(/^[^?]*/, (path) => path.replaceAll("\\", "%5C")) : sent
   const scheme = schemeOf(incoming)
   // The header may contain anything. A path inside it would not have passed admission.
   const origin = originOf(`${scheme}://${host}`) ?? `${scheme}://localhost`

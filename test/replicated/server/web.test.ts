@@ -2,7 +2,7 @@ import { expect, it } from "@effect/vitest"
 import { Deferred, Effect, Stream } from "effect"
 import { createServer, IncomingMessage, type Server, ServerResponse } from "node:http"
 import { type AddressInfo, Socket } from "node:net"
-import { bodyOf, requestOf, send } from "../../../src/replicated/server/web.ts"
+import { bodyOf, requestOf, send, urlOf } from "../../../src/replicated/server/web.ts"
 
 /** Serves this response until the scope closes. Returns the server's address. */
 const serving = (answer: () => Response, onUnread: (bytes: number) => void = () => {}) =>
@@ -54,4 +54,12 @@ it("web: a path that starts with two slashes does not name a host", () => {
     const bounds = { scheme: "http", bodyBytes: 0, tooLong: () => {} }
     expect(requestOf(incoming, new ServerResponse(incoming), bounds).url).toBe(`http://a.example:7200${path}`)
   }
+})
+
+it.each([
+  ["/v1/actors/Counter/x\\..\\admin/Add", "/v1/actors/Counter/x%5C..%5Cadmin/Add"],
+  ["http://node/v1/kv/a\\b?c=\\", "/v1/kv/a%5Cb"],
+])("a backslash in %s separates nothing", (url, path) => {
+  const incoming = { url, headers: { host: "node" }, socket: {} }
+  expect(new URL(urlOf(incoming as never)).pathname).toBe(path)
 })
