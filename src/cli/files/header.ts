@@ -113,6 +113,12 @@ function* candidatesIn(start: string, shape: Shape, layout: Layout): Generator<H
   }
 }
 
+/** Whether the first line has spaces around each bar, and one in front, as psql aligns a table. */
+const isPadded = (start: string): boolean => /^[\r\n]* [^|\r\n]*(?: \|(?: [^|\r\n]*)?)+(?:[\r\n]|$)/.test(start)
+
+const padded = "its cells are padded with spaces, so their texts are in doubt. Write the table with psql --csv, " +
+  "or pass --delimiter '|' if the spaces belong to the texts"
+
 /** The header that `--columns` gives. The delimiter is the one that splits the first line into so many cells. */
 const givenHeader = (titles: ReadonlyArray<string>, start: string, shape: Shape, layout: Layout): Header => {
   const { quoting = "csv" } = layout
@@ -126,6 +132,7 @@ const givenHeader = (titles: ReadonlyArray<string>, start: string, shape: Shape,
     const cells = counted(titles.length, "cell")
     throw new Unreadable(`its first line does not show what separates ${cells}. Check --columns, or pass --delimiter`)
   }
+  if (layout.delimiter === undefined && delimiter === "|" && isPadded(start)) throw new Unreadable(padded)
   const cells = titles.map((text) => ({ text, isQuoted: false }))
   const header = headerOf({ cells, line: 1, isMarked: false }, { ...place, delimiter }, shape, layout)
   if (faultsOf(header, shape, layout).length > 0) throw refusalOf(header, shape, layout)

@@ -58,6 +58,14 @@ it("reads NULL and \\N as texts in an export of an earlier release, and refuses 
   expect(texts(`ID,Text\n${lines}3,null\n`).slice(0, 2)).toEqual([refused, refused])
 })
 
+it("refuses the padded table of psql without a header, unless it is told that the spaces belong to the texts", () => {
+  const Row = Schema.Struct({ id: Schema.Int, note: Schema.String })
+  const [file, columns] = ["  1 | green tea\n 12 | \n", ["id", "note"]]
+  expect(() => read(Row, file, { columns })).toThrow(/padded with spaces.*psql --csv/)
+  expect(read(Row, file, { columns, delimiter: "|" })[0]).toEqual({ id: 1, note: " green tea" })
+  expect(read(Row, "1|green tea\n", { columns })).toEqual([{ id: 1, note: "green tea" }])
+})
+
 it("leaves out what it is told to ignore", () => {
   const Row = Schema.Struct({ a: Schema.Int })
   expect(read(Row, ",a,b\n0,1,2", { ignore: ["", "b"] })).toEqual([{ a: 1 }])
