@@ -5,7 +5,7 @@
  */
 import { randomBytes } from "node:crypto"
 import { posix } from "node:path"
-import { nodeVariables } from "../internal/program.ts"
+import { heapFlags, nodeVariables } from "../internal/program.ts"
 
 /** What differs between the images for Node and for Deno. */
 export interface Image {
@@ -33,7 +33,7 @@ RUN if [ -e package-lock.json ]; then npm ci --omit=dev --no-audit --no-fund; \\
 COPY --chown=node . .
 # The heap takes three quarters of the container's memory.
 ENV NODE_OPTIONS=--max-old-space-size-percentage=75`,
-  run: ["node"],
+  run: ["node", ...heapFlags],
   evaluate: ["node", "--input-type=module", "--eval"],
   build: ".",
 }

@@ -24,7 +24,7 @@ import { ChildProcess } from "effect/process"
 import { counted } from "../internal/counted.ts"
 import * as Durable from "../internal/durable.ts"
 import { fileMode, makeDataDirectory, notWritten, writing } from "../internal/files.ts"
-import { nodeVariables } from "../internal/program.ts"
+import { nodeFlags, nodeVariables } from "../internal/program.ts"
 import { supervise } from "../internal/supervise.ts"
 import { NodeId } from "../model/NodeId.ts"
 import { hasFixedMembers, maxLiars, toleratesByzantine } from "../protocols/Claims.ts"
@@ -269,7 +269,7 @@ const nextSignal = Effect.andThen(
 /** Runs the process of a node, and prints its output. Returns its exit code, or `undefined` if a signal or a job has killed it. */
 const runNode = Effect.fnUntraced(function* (label: string, directory: string, env: Environment) {
   const { args, command } = Self.command()
-  const child = yield* ChildProcess.make(command, [...args, "serve"], {
+  const child = yield* ChildProcess.make(command, [...nodeFlags(), ...args, "serve"], {
     extendEnv: true,
     stdin: "ignore",
     env: { ...nodeVariables(), ...env, [variableOf("directory")]: directory },

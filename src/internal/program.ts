@@ -69,12 +69,13 @@ const hasV8Flag = (name: string): boolean =>
 export const startWarnings = (): ReadonlyArray<string> =>
   process.versions.deno === undefined || keepLoopsStoppable.every(hasV8Flag) ? [] : [unstoppable]
 
-const v8Flags = [
-  // Under load, the young heap would grow to twice this size, and the old one to four times its live data.
-  "--max-semi-space-size=16",
-  "--heap-growing-percent=50",
-  ...keepLoopsStoppable,
-].join()
+/** Under load, the young heap would grow to twice this size, and the old one to four times its live data. */
+export const heapFlags: ReadonlyArray<string> = ["--max-semi-space-size=16", "--heap-growing-percent=50"]
+
+const v8Flags = [...heapFlags, ...keepLoopsStoppable].join()
+
+/** What goes before the arguments of a node's process. Node takes these flags from no variable. */
+export const nodeFlags = (): ReadonlyArray<string> => process.versions.deno === undefined ? heapFlags : []
 
 /**
  * The variables that keep a node's process small and its handlers stoppable, wherever Synod starts or describes one. Those that are set already win: of two
