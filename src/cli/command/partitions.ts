@@ -49,7 +49,7 @@ const resume = Command.make(
     const loss = done.lost + done.repeated === 0 ? "" : `. ${lossInWords(done)}`
     yield* print(done, `All ${done.partitions} partitions serve${loss}`)
   }, (effect) => runCommand(Effect.scoped(effect))),
-).pipe(withJson, Command.withDescription("Checks restored partitions against each other, and lets them serve"))
+).pipe(withJson, Command.withDescription("Checks restored or moved partitions against each other, and lets them serve"))
 
 const accept = Command.make(
   "accept",

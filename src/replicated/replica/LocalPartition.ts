@@ -70,6 +70,11 @@ export class LocalPartition {
     return all.length === 0 ? undefined : all.join("; and ")
   }
 
+  /** Whether this program has a service of that name. */
+  runs(service: string): boolean {
+    return this.machine.services.has(service)
+  }
+
   /** Where this program puts some keys of each type of actor that it can place. */
   sample(): Samples {
     return this.machine.services.values().flatMap(({ service: { name, placement } }) => {

@@ -46,6 +46,9 @@ export const Samples = Schema.Array(
 )
 export type Samples = typeof Samples.Type
 
+/** What the target of a split learns about the types of actors. It need not have those that the source has retired. */
+export const Joining = Schema.Struct({ samples: Samples, retired: Schema.optionalKey(Schema.Array(Schema.String)) })
+
 /** A split, at the partition that gives buckets away. It can be undone until the cut, which begins the phase "sweeping". */
 export const Split = Schema.Struct({
   target: Partition,

@@ -4,13 +4,13 @@
  *
  * @module
  */
-import { Clock, Effect, Schedule, Stream } from "effect"
+import { Array as Arr, Clock, Effect, Schedule, Stream } from "effect"
 import { cut } from "../../internal/cut.ts"
 import { knobs } from "../../internal/knobs.ts"
 import { messageOf } from "../../internal/messageOf.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { longRest, rest } from "../../internal/time/rest.ts"
-import { ownerOf } from "../../model/Partition.ts"
+import { ownerOf, type Partition } from "../../model/Partition.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import type { Transfer } from "../../replicated/machine/partitions/Transfer.ts"
 import type { Split } from "../../replicated/wire/partitions.ts"
@@ -134,10 +134,37 @@ const freezeUntilCut = Effect.fnUntraced(function* (duty: Duty, split: Split, fi
   }
 })
 
+/**
+ * Two splits may have begun at once, with new nodes that share a number. Each looks at the other partitions only after its own
+ * log has the split, so at least one sees the other. The partition with the lower number waits until the other has given way.
+ */
+const isNumberTaken = Effect.fnUntraced(function* (duty: Duty, target: Partition) {
+  const { directory, from } = duty.local.ownership.state
+  const isRival = (other?: Partition) => other?.number === target.number && other.id !== target.id
+  const ask = (other: Partition) =>
+    Effect.flatMap(clientAt(duty, other, Partitions.client), ({ Report }) => Report()).pipe(
+      // A split must go on while a third partition is down.
+      Effect.timeout("2 seconds"),
+      Effect.option,
+    )
+  const others = directory.filter((other) => other.from !== from)
+  while (true) {
+    const reports = Arr.getSomes(yield* Effect.forEach(others, ask, { concurrency: "unbounded" }))
+    if (reports.some(({ directory }) => directory.some(isRival))) return true
+    const rivals = reports.filter(({ split }) => isRival(split?.target))
+    if (rivals.length === 0) return false
+    if (rivals.some(({ number }) => number < ownerOf(directory, from).number)) return true
+    yield* Effect.sleep("250 millis")
+  }
+})
+
+const taken = ({ number }: Partition): string =>
+  `another split has taken the number ${number}: start the new nodes with another in --partition`
+
 /** Copies the moving buckets, and cuts. It undoes the split if the target refuses to take part. */
 export const copyAndCut = Effect.fnUntraced(function* (duty: Duty, split: Split) {
   const [{ local, own }, { target }] = [duty, split]
-  const problem = local.whyIndivisible
+  const problem = local.whyIndivisible ?? ((yield* isNumberTaken(duty, target)) ? taken(target) : undefined)
   if (problem !== undefined) return yield* own.Undo({ target: target.id, problem })
   if (!local.fitsProgram) {
     return yield* new PartitionRefused({ problem: "the leader's version has another partitionKey" })
@@ -147,9 +174,10 @@ export const copyAndCut = Effect.fnUntraced(function* (duty: Duty, split: Split)
   const epoch = yield* own.Copy({ target: target.id, samples: local.sample() })
   yield* installed(duty, epoch)
   const { directory, from, samples } = local.ownership.state
+  const retired = samples.map(({ service }) => service).filter((service) => !local.runs(service))
   const { Join } = yield* clientAt(duty, target, Partitions.client)
   yield* Effect.tapErrorTag(
-    Join({ source: ownerOf(directory, from), credentials: duty.credentials, target, epoch, samples }),
+    Join({ source: ownerOf(directory, from), credentials: duty.credentials, target, epoch, samples, retired }),
     ["PartitionRefused", "Rejected"],
     ({ problem }) => own.Undo({ target: target.id, problem }),
   )

@@ -46,7 +46,7 @@ export const Partitions = ReplicatedService.contract(Wire.service, {
     Rpc.make("Note", { payload: { progress: Schema.Finite, problem: Schema.NullOr(Schema.String) } }),
     // The steps at its target. A page comes in pieces, and is applied with the last one.
     Rpc.make("Join", {
-      payload: { source: Partition, target: Partition, epoch, credentials: Wire.Credentials, samples: Wire.Samples },
+      payload: { source: Partition, target: Partition, epoch, credentials: Wire.Credentials, ...Wire.Joining.fields },
       error,
     }),
     Rpc.make("Receive", {

@@ -49,6 +49,14 @@ const checkRanges = Effect.fnUntraced(function* (all: ReadonlyArray<Met>) {
       )
     }
   }
+  for (const { directory, number } of all) {
+    const gone = directory.find(({ from }) => all.every((one) => one.from !== from))
+    if (gone === undefined) continue
+    return yield* refuse(
+      `partition ${number} knows of partition ${gone.number}, and the backup of bucket ${gone.from} is from before that ` +
+        "split: restore all partitions from one backup",
+    )
+  }
   for (const [one, next] of Arr.zip(all, all.slice(1))) {
     if (!one.relatives.isDisjointFrom(next.relatives)) continue
     return yield* refuse(`the clusters ${one.cluster.name} and ${next.cluster.name} belong to different deployments`)

@@ -58,6 +58,8 @@ export const describeSplit = ({ phase, progress, target, to }: Split): string =>
     Math.floor(100 * progress)
   } %`
 
+const ifMoved = 'may have moved. If so, run "synod partitions resume" with the addresses of every partition'
+
 /** `undefined` if nothing shows that the cluster is a partition. */
 export const summaryOf = ({ entry, nodes }: Surveyed): Summary | undefined => {
   const answers = answersOf(nodes)
@@ -74,7 +76,7 @@ export const summaryOf = ({ entry, nodes }: Surveyed): Summary | undefined => {
   // A node that has just started says that it is spare, until it has replayed its log.
   if (latest?.partition === undefined || (entry && common.leader === null && latest.partition.mode === "spare")) {
     const [{ problem } = { problem: "no node answers for it" }] = Arr.getFailures(nodes.map(({ status }) => status))
-    const notes = [`is missing: ${problem}`]
+    const notes = [`is missing: ${problem}`, ...answers.length === 0 ? [ifMoved] : []]
     return entry && { number: entry.number, from: entry.from, to: entry.to, state: "missing", ...common, notes }
   }
   const { diskBytes, partition: { actors, directory, from, mode, number, outgoingMessages, problem, split } } = latest

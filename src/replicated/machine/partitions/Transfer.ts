@@ -239,6 +239,7 @@ export class Transfer {
       const placement = instance?.service.placement
       if (instance === undefined || placement === undefined) {
         if (partAt(stored, ["system", "outbox"]) === undefined) continue
+        if (tablesWithin(stored).every(({ rows }) => rows.size === 0)) continue
         throw new Error(`this version lacks the actors "${name}", which have data: deploy one that has them`)
       }
       const obstacle = ownership?.misfitOf(instance.service) ?? instance.state.obstacle

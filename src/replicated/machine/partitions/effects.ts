@@ -21,7 +21,7 @@ interface Effects {
 const none: Effects = { states: new Map(), remembered: [] }
 
 const hasText = Schema.is(Schema.Struct({ text: Schema.String, isLast: Schema.optionalKey(Schema.Boolean) }))
-const hasSamples = Schema.is(Schema.Struct({ samples: Wire.Samples }))
+const hasSamples = Schema.is(Wire.Joining)
 
 const cure = "start the new nodes with the program of the others"
 
@@ -53,6 +53,7 @@ export const effectsOf = (
     const used = records.entries().find(([name, { data }]) => name !== Wire.service && data.stored !== undefined)
     if (used && !incoming) throw new Error(`the new nodes have data of "${used[0]}": start them on empty disks`)
     const other = payload.samples.find(({ service }) =>
+      payload.retired?.includes(service) !== true &&
       misplacementOf(instanceOf(machine, service).service, payload.samples)
     )
     if (other) throw new Error(`the new nodes give "${other.service}" another partitionKey: ${cure}`)
