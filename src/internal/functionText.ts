@@ -7,10 +7,13 @@ import jsTokens from "js-tokens"
 
 const isLayout = /Comment|WhiteSpace|LineTerminator/
 
-/** Compilers add semicolons, so only one after `return` counts. */
+/** Compilers add semicolons, so only one after `return` counts. The name of a property gets a dot, since it may be a keyword too. */
 const tokensOf = (source: string): ReadonlyArray<string> =>
-  Array.from(jsTokens(source)).filter(({ type }) => !isLayout.test(type)).map(({ value }) => value)
-    .filter((token, at, all) => token !== ";" || all[at - 1] === "return")
+  Array.from(jsTokens(source)).filter(({ type }) => !isLayout.test(type)).flatMap(({ type, value }, at, all) => {
+    const before = all[at - 1]?.value
+    if (value === "." || (value === ";" && before !== "return")) return []
+    return before === "." || (before === "?." && type === "IdentifierName") ? `.${value}` : value
+  })
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Compilers drop needless parentheses. Those are the ones around an expression that binds more tightly than its neighbours.
@@ -43,7 +46,7 @@ const binaryLevelOf = (token: string): number | undefined => {
 const prefixes = new Set(["!", "~", "+", "-", "++", "--", "typeof", "void", "delete", "await"])
 
 /** Any expression but a sequence may follow these. */
-const openers = new Set(["(", "[", "{", "}", "...", "return", "throw", "else", "of", "case"])
+const openers = new Set(["(", "[", "{", "}", "...", "return", "throw", "else", "case"])
 
 const opens = (token: string): boolean => /^[([{]$|\$\{$/.test(token)
 const closes = (token: string): boolean => /^[)\]]$|^\}/.test(token)
@@ -119,7 +122,7 @@ const simpleFunction = new RegExp(String.raw`^(?:${head}) (?:=> )?(?:\{ return (
 const fieldFinder = (parameter: string): (expression: string) => string | undefined => {
   if (!parameter.startsWith("{")) {
     return (expression) => {
-      const [, object, name, quoted] = /^(\S+) (?:\. ([\w$]+)|\[ ["']([^"'\\]*)["'] \])$/.exec(expression) ?? []
+      const [, object, name, quoted] = /^(\S+) (?:\.([\w$]+)|\[ ["']([^"'\\]*)["'] \])$/.exec(expression) ?? []
       return object === parameter ? name ?? quoted : undefined
     }
   }

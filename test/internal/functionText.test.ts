@@ -16,6 +16,7 @@ it.each([
 
 it.each([
   ["(net + tax) * count", "net + tax * count"],
+  ["u.case + u.a % 10", "(u.case + u.a) % 10"],
   ["f(a) + b", "f(a + b)"],
   ["a.join(' ')", "a.join('')"],
   ["a.split(';')", "a.split('()')"],
@@ -36,6 +37,9 @@ it("drawn expressions that lose some parentheses keep their text only if a parse
     "!§",
     "typeof §",
     "§.a",
+    "§.case",
+    "§?.in",
+    "§.delete",
     "§?.a",
     "§[§]",
     "§ ? § : §",
@@ -47,7 +51,7 @@ it("drawn expressions that lose some parentheses keep their text only if a parse
   ]
   const draw = (depth: number): string =>
     depth === 0
-      ? dice.oneOf("a", "b", "'c'")
+      ? dice.oneOf("a", "of", "'c'")
       : dice.oneOf(`§ ${dice.oneOf("+", ...operators)} §`, dice.oneOf("§", ...forms))
         .replaceAll("§", () => `«${draw(depth - 1)}»`)
   const spelled = (marked: string, keeps: () => boolean): string =>

@@ -347,7 +347,7 @@ describe("An index", () => {
     const by = (own: Table.IndexSelectors<typeof User.Type>[string]) => Table.schema(User, { key, indexes: { own } })
     const Summed = by(({ id }) => (id + 1) * Number(id !== 1401))
     const Regrouped = by(({ id }) => id + 1 * Number(id !== 1401))
-    const countOf = (equals: Table.Key) => (all: typeof Summed.Type) => Table.count(all, { index: "own", equals })
+    const countOf = (equals: string | number) => (all: typeof Summed.Type) => Table.count(all, { index: "own", equals })
     const built = (Own: typeof Summed) => new Deployed(Own, none(Own)).do(Table.setMany(users(1500)))
 
     it("is rebuilt if only parentheses have changed, and only one row shows it", () => {
