@@ -227,6 +227,9 @@ class MiddlewareCall {
       get payload() {
         return payload()
       },
+      set payload(value) {
+        Object.defineProperty(this, "payload", { value, writable: true })
+      },
     }
     const wrapped = Effect.withFiber((fiber) =>
       middleware.reduce<Effect.Effect<RpcMiddleware.SuccessValue, unknown, Scope.Scope>>(

@@ -205,7 +205,9 @@ describe("middleware", () => {
           Pay: (_, given) => Effect.succeed([null, given] as const),
           Peek: (_, given) => Effect.succeed([null, given] as const),
         },
-      }).provide(Layer.succeed(Auth, (effect, { payload }) => {
+      }).provide(Layer.succeed(Auth, (effect, options) => {
+        const { payload } = options
+        expect(Object.assign(options, { payload: "masked" }).payload).toBe("masked")
         seen.push(structuredClone(payload))
         Object.assign(Object(payload), { iban: "****" }).notes.pin = "****"
         return Effect.provideService(effect, Caller, "ann")
