@@ -29,10 +29,14 @@ const madeUp: { readonly [Type in Field["type"]]: ReadonlyArray<Part> } = {
 
 const partsOf = (key: Key): ReadonlyArray<Part> => typeof key === "object" ? key : [key]
 
-const madeUpKeys = (keys: Contract["keys"]): Array<ActorKey> =>
+/** They have the types of its fields, but may fail the checks of its Schema. */
+const uncheckedKeys = (keys: Contract["keys"]): Array<ActorKey> =>
   madeUp.string.map((_, round) =>
     keys.fromParts(keys.fields.flatMap(({ type }, at) => Arr.rotate(madeUp[type], round + at).slice(0, 1)))
-  ).filter<ActorKey>(Schema.is(keys.schema))
+  )
+
+const madeUpKeys = (keys: Contract["keys"]): Array<ActorKey> =>
+  uncheckedKeys(keys).filter<ActorKey>(Schema.is(keys.schema))
 
 const declared = (fields: Fields): Identity => {
   const source = JSON.stringify(fields)
@@ -89,7 +93,10 @@ export const placementOf = (contract: Contract): Placement => {
     bucketOfKey,
     ...pinningOf(contract),
     driftOf: (json) => partitionKey.driftOf(JSON.parse(json)),
-    mindsOrderOf: (json) => partitionKey.mindsOrderOf(JSON.parse(json)),
+    mindsOrder: (samples) =>
+      [...uncheckedKeys(keys), ...samples.map((json) => JSON.parse(json))].some((key) =>
+        partitionKey.mindsOrderOf(key)
+      ),
     bucketOfRow: ([table, inner], key, row) => table === "system" ? ofSystem(inner, partsOf(key), row) : ofOwnRow(key),
     bucketAt: ([table], key) => table === "system" ? undefined : ofOwnRow(key),
     sampleKeys: (state) => {

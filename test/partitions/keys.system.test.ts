@@ -13,7 +13,11 @@ import { launch, type Node, purses, scenario, start, succeed, until } from "./de
 import { at, first, fourth, inCluster, keysIn } from "./fixture.ts"
 import { awaitSplit, beginSplit } from "../../src/services/partitions/operator.ts"
 
-const key = Schema.Struct({ team: Schema.String, site: Schema.String, name: Schema.String })
+const key = Schema.Struct({
+  team: Schema.String,
+  site: Schema.String.check(Schema.isPattern(/^home$/)),
+  name: Schema.String,
+})
 const rpcs = RpcGroup.make(Rpc.make("Join", { success: Schema.Int }))
 type PartitionKey = NonNullable<Actor.Options<typeof key.Type, never>["partitionKey"]>
 
@@ -136,6 +140,8 @@ scenario("actors that an earlier release has doubled by that order are reported,
   expect(yield* runWith(withoutName, zero, "partitions", "accept")).toMatch(/exit 0$/)
   yield* until(warnings, ({ length }) => length === 0)
   expect(yield* runWith(withoutName, zero, "preflight")).toMatch(/note {3}Room: the row .*exit 0$/s)
+  const rewritten = (({ site, team }: typeof key.Type) => ({ team, site })) as never
+  expect(yield* runWith(rewritten, zero, "partitions", "accept")).toMatch(/may serve now.\nexit 0$/)
   const backup = `${temporaryDirectory()}/set`
   yield* succeed("backup", backup, ...zero.flags)
   const { code, out } = yield* Effect.promise(() => synod("export", "Room.actors", "--from", backup))

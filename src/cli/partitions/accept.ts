@@ -18,6 +18,12 @@ import { print } from "../output.ts"
 
 const refuse = (problem: string) => new PartitionRefused({ problem: `nothing was accepted: ${problem}` })
 
+const tooOld = ({ number }: Partition, problem: string) =>
+  new PartitionRefused({
+    problem: `partition ${number} cannot accept it yet (${problem}): upgrade Synod on all nodes with the earlier ` +
+      "partitionKey, and run this command again",
+  })
+
 const check = Effect.fnUntraced(function* (access: ClusterAccess, partition: Partition) {
   const { decided: { slots, snapshot: { end, parts } } } = yield* fetchBackup({ ...access, partition })
   const snapshot = end === 0 ? undefined : { parts, stores: yield* Effect.orDie(temporaryStores()) }
@@ -35,9 +41,10 @@ export const accept = Effect.fnUntraced(function* (access: ClusterAccess) {
     if (problem !== undefined) return yield* refuse(`in partition ${partition.number}, ${service}: ${problem}`)
   }
   const accepted = new Set<string>()
-  for (const { acceptable: fingerprint, partition, service } of all) {
-    if (fingerprint === undefined) continue
-    yield* atPartition(partition, Effect.flatMap(Partitions.client, ({ Accept }) => Accept({ service, fingerprint })))
+  for (const { acceptable, partition, service } of all) {
+    if (acceptable === undefined) continue
+    const note = Effect.flatMap(Partitions.client, ({ Accept }) => Accept({ service, ...acceptable }))
+    yield* Effect.catchTag(atPartition(partition, note), "Rejected", ({ problem }) => tooOld(partition, problem))
     accepted.add(service)
   }
   yield* print(

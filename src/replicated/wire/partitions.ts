@@ -42,6 +42,8 @@ export const Samples = Schema.Array(
     fingerprint: Schema.optional(Schema.String),
     /** The exact fingerprints of the partition keys that may serve. Earlier releases noted none. */
     accepted: Schema.optional(Schema.Array(Schema.String)),
+    /** A digest of the rows of other partitions that an operator has left here. */
+    strays: Schema.optional(Schema.Int),
   }),
 )
 export type Samples = typeof Samples.Type

@@ -33,7 +33,7 @@ export const Partitions = ReplicatedService.contract(Wire.service, {
     // Takes the samples of new types of actors.
     Rpc.make("Register", { payload: { samples: Wire.Samples } }),
     // An operator lets another partition key serve, which places all actors as before.
-    Rpc.make("Accept", { payload: { service: Schema.String, fingerprint: Schema.String } }),
+    Rpc.make("Accept", { payload: { service: Schema.String, fingerprint: Schema.String, strays: Schema.Int } }),
     // An operator begins a split, or gives it up. Both are safe to repeat.
     Rpc.make("Split", { payload: { source: Partition, target: Partition }, error }),
     Rpc.make("Undo", { payload: { target: Schema.String, problem: Schema.String }, error }),

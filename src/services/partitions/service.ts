@@ -116,9 +116,9 @@ export const PartitionsServer = ReplicatedService.implement(Partitions, {
       return [{ ...state, samples: withNew(state.samples, samples) }, undefined]
     },
 
-    *Accept(state, { fingerprint, service }) {
+    *Accept(state, { fingerprint, service, strays }) {
       const samples = state.samples.map((one) =>
-        one.service === service ? { ...one, accepted: [...new Set(one.accepted).add(fingerprint)] } : one
+        one.service === service ? { ...one, strays, accepted: [...new Set(one.accepted).add(fingerprint)] } : one
       )
       return [{ ...state, samples }, undefined]
     },

@@ -57,8 +57,8 @@ export interface Placement {
   readonly pin: (pinned: Result.Result<Pinned, string>) => void
   /** The identity of its partition key, or why its function cannot be trusted. */
   readonly identity: () => Result.Result<Identity, string>
-  /** Whether earlier releases chose the bucket of this key by the order of a caller's fields. */
-  readonly mindsOrderOf: (key: string) => boolean
+  /** Whether earlier releases chose buckets by the order of a caller's fields, for these keys or for made-up ones. */
+  readonly mindsOrder: (keys: ReadonlyArray<string>) => boolean
   /** Why the function no longer leads to the bucket of this key; `undefined` if it does. */
   readonly driftOf: (key: string) => string | undefined
   /** Some keys of this state, and some made-up ones. */

@@ -5,12 +5,13 @@
  */
 import { Result } from "effect"
 import { counted } from "../../../internal/counted.ts"
+import { ofText } from "../../../model/hash.ts"
 import { contains, type Range } from "../../../model/Partition.ts"
 import type { Compiled } from "../Procedure.ts"
 import { tablesIn } from "../rows/StoredTables.ts"
 import { costOfRow, type Work } from "../snapshot/Work.ts"
 import type { StateMachine } from "../StateMachine.ts"
-import { mayBeDoubled, mindsOrder, misplacementOf } from "./fit.ts"
+import { mayBeDoubled, misplacementOf, sampleOf } from "./fit.ts"
 import type { Placement } from "./Placement.ts"
 
 /** How a version of a service fits the data of one partition. */
@@ -19,63 +20,69 @@ export interface Checked {
   readonly problem?: string | undefined
   /** Why the nodes refuse it, although every row stays where it is. */
   readonly misplacement?: string | undefined
-  /** The fingerprint that an operator has yet to accept. */
-  readonly acceptable?: string | undefined
+  /** What an operator has yet to accept: the fingerprint, and a digest of the strays. */
+  readonly acceptable?: { readonly fingerprint: string; readonly strays: number } | undefined
   /** Describes the rows that an earlier release has put here by the order of a key's fields. */
   readonly strays: ReadonlyArray<string>
 }
 
 const maxListed = 100
 
-/** Names the first rows that belong to other partitions, and counts all. */
-function* elsewhere(
-  { records }: StateMachine,
-  name: string,
-  placement: Placement,
-  own: Range,
-): Work<{ readonly first: ReadonlyArray<string>; readonly count: number }> {
-  const first: Array<string> = []
-  let count = 0
+/** The rows that belong to other partitions. */
+class Elsewhere {
+  readonly first: Array<string> = []
+  count = 0
+  /** It leaves out waiting messages and the like, which come and go. */
+  digest = 0
+
+  add(row: string, isLasting: boolean): void {
+    if (++this.count <= maxListed) this.first.push(row)
+    if (isLasting) this.digest = this.digest + ofText(row) | 0
+  }
+
+  get asStrays(): ReadonlyArray<string> {
+    return this.count === 0 ? [] : [
+      ...this.first.map((row) => `${row} belongs to another partition, which may have a second state of its actor`),
+      `the order of a key's fields has put ${counted(this.count, "row")} here. Calls and synod rows reach only the ` +
+      "owner's rows with those keys. These are kept, and synod export --from BACKUP writes them too. " +
+      'Merge what you need, and run "synod partitions accept"',
+    ]
+  }
+}
+
+function* elsewhere({ records }: StateMachine, name: string, placement: Placement, own: Range): Work<Elsewhere> {
+  const found = new Elsewhere()
   for (const { path, rows } of tablesIn(records).filter(({ service }) => service === name)) {
     for (const [key, row] of rows.entries()) {
       yield costOfRow
       if (contains(own, placement.bucketOfRow(path, key, row.stored))) continue
-      if (++count <= maxListed) first.push(`the row ${JSON.stringify(key)} of ${path.join(".")}`)
+      found.add(`the row ${JSON.stringify(key)} of ${path.join(".")}`, placement.bucketAt(path, key) !== undefined)
     }
   }
-  return { first, count }
+  return found
 }
 
-const straysIn = (first: ReadonlyArray<string>, count: number): ReadonlyArray<string> =>
-  count === 0 ? [] : [
-    ...first.map((row) => `${row} belongs to another partition, which may have a second state of its actor`),
-    `the order of a key's fields has put ${
-      counted(count, "row")
-    } here, out of the reach of calls. They are kept, and ` +
-    'synod export --from BACKUP writes them too. Merge what you need, and run "synod partitions accept"',
-  ]
-
 export function* checkPlacement(machine: StateMachine, service: Compiled): Work<Checked> {
-  const { ownership } = machine
+  const { ownership, records } = machine
   const { name, placement } = service
   if (ownership?.own === undefined) return { strays: [] }
   const { own, state: { samples } } = ownership
   const misplacement = misplacementOf(service, samples)
-  if (placement === undefined || (misplacement !== undefined && misplacement.acceptable === undefined)) {
+  if (placement === undefined || (misplacement !== undefined && misplacement.isAcceptable !== true)) {
     return { problem: misplacement?.why, strays: [] }
   }
   if (own.isSweeping) {
     return { problem: "its partitionKey cannot be checked during a split: try again when that has ended", strays: [] }
   }
-  const { count, first } = yield* elsewhere(machine, name, placement, own)
-  if (count > 0 && (misplacement !== undefined || !mindsOrder(service, samples))) {
-    const problem = `this version would look for ${first[0]} in another partition: go back to the earlier partitionKey`
-    return { problem, strays: [] }
+  const found = yield* elsewhere(machine, name, placement, own)
+  const isUnseen = misplacement === undefined &&
+    mayBeDoubled(service, samples, placement.sampleKeys(records.get(name)?.data.stored))
+  const areKnown = found.digest !== 0 && found.digest === sampleOf(service, samples)?.strays
+  if (found.count > 0 && !isUnseen && !areKnown) {
+    const cure = "go back to the earlier partitionKey"
+    return { problem: `this version would look for ${found.first[0]} in another partition: ${cure}`, strays: [] }
   }
-  const unseen = mayBeDoubled(service, samples) ? Result.getOrThrow(placement.identity()).exact : undefined
-  return {
-    misplacement: misplacement?.why,
-    acceptable: misplacement?.acceptable ?? unseen,
-    strays: straysIn(first, count),
-  }
+  const fingerprint = Result.getOrThrow(placement.identity()).exact
+  const acceptable = misplacement !== undefined || isUnseen ? { fingerprint, strays: found.digest } : undefined
+  return { misplacement: misplacement?.why, acceptable, strays: found.asStrays }
 }

@@ -15,11 +15,11 @@ type Sample = Samples[number]
 /** Why a version does not fit. */
 export interface Misplacement {
   readonly why: string
-  /** Its exact fingerprint, if nothing but that speaks against it. An operator may then accept it. */
-  readonly acceptable?: string
+  /** Whether nothing but its fingerprint speaks against it. An operator may then accept it. */
+  readonly isAcceptable?: true
 }
 
-const sampleOf = ({ name }: Placed, samples: Samples): Sample | undefined =>
+export const sampleOf = ({ name }: Placed, samples: Samples): Sample | undefined =>
   samples.find(({ service }) => service === name)
 
 const isKnown = ({ exact, fingerprint }: Identity, sample: Sample): boolean => {
@@ -48,13 +48,15 @@ export const misplacementOf = (service: Placed, samples: Samples): Misplacement 
   }
   if (isKnown(identity.success, sample)) return undefined
   const cure = 'If it gives every key the same result as before, run "synod partitions accept" with this version'
-  return { why: `${why}. ${cure}`, acceptable: identity.success.exact }
+  return { why: `${why}. ${cure}`, isAcceptable: true }
 }
 
-/** Whether earlier releases could put an actor of this service into two partitions. */
-export const mindsOrder = (service: Placed, samples: Samples): boolean =>
-  sampleOf(service, samples)?.keys.some(([key]) => service.placement?.mindsOrderOf(key)) === true
-
-/** Whether such a release has split its actors, and no operator has looked at them since. */
-export const mayBeDoubled = (service: Placed, samples: Samples): boolean =>
-  sampleOf(service, samples)?.accepted === undefined && mindsOrder(service, samples)
+/**
+ * Whether an earlier release may have put some of its actors into two partitions, and no operator has looked at them since.
+ * `stored` has some keys that are younger than the sample.
+ */
+export const mayBeDoubled = (service: Placed, samples: Samples, stored: ReadonlyArray<string> = []): boolean => {
+  const sample = sampleOf(service, samples)
+  return sample !== undefined && sample.accepted === undefined &&
+    service.placement?.mindsOrder([...sample.keys.map(([key]) => key), ...stored]) === true
+}
