@@ -23,7 +23,9 @@ const client = WebSocketClient.layer({ urls: [`ws://127.0.0.1:${process.argv.at(
 await Effect.runPromise(Effect.provide(KeyValue.client, client))
 report.client = changes()
 
-main()
+// The token of another provider, in the program's own object.
+const app = { services: [], token: "of the mail provider" }
+main(app)
 const use = Effect.flatMap(KeyValue.client, ({ Put }) => Transaction.run(Put({ key: "a", value: "b" })))
 await Effect.runPromise(Effect.provide(use, client))
 report.main = changes()

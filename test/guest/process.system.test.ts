@@ -40,6 +40,9 @@ it.each(hosts)(
         resuming,
       ],
     })
+    await node.printed(
+      /main has no option "token", so that setting is not set: if you meant it, give it as SYNOD_TOKEN/,
+    )
     await node.stop()
   },
 )

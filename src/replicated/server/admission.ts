@@ -153,7 +153,7 @@ const onPath = (incoming: IncomingMessage): Verdict | undefined => {
 const plainPathOf = (incoming: IncomingMessage): string | undefined =>
   URL.parse(urlOf(incoming))?.pathname
     .replace(/%([\da-f]{2})/gi, (_, code: string) => String.fromCharCode(parseInt(code, 16)))
-    .replace(/\/+/g, "/")
+    .replace(/[/\\]+/g, "/")
     .toLowerCase()
 
 const onOperatorPath = (incoming: IncomingMessage, { guesses, settings }: Admission): Verdict | undefined => {
