@@ -11,7 +11,7 @@ import { blocksOf } from "./manual/page.ts"
 import { followTutorial } from "./manual/tutorial.ts"
 
 const project = mkdtempSync(join(tmpdir(), "synod-package-"))
-/** Node 24 is installed beside the package, and comes first. */
+/** Node 26 is installed beside the package, and comes first. */
 const env = { ...process.env, PATH: `${project}/node_modules/.bin:${process.env["PATH"]}`, NO_COLOR: "1" }
 
 beforeAll(async () => {
@@ -26,11 +26,11 @@ beforeAll(async () => {
     "--no-audit",
     "--prefer-offline",
     ...tarball,
-    "effect@4.2.1",
-    "esbuild@0.25.5",
-    "node@24",
+    "effect@4.2.3",
+    "esbuild@0.28.2",
+    "node@26",
     "typescript@7.1.2",
-    "@types/node@24.19.3",
+    "@types/node@26.6.13",
   ], { cwd: project, env })
   expect(installed, installed.err).toMatchObject({ code: 0 })
 })

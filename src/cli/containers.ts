@@ -25,7 +25,7 @@ const workdir = "/srv/synod/project"
 
 /** The image of a project that installs the tarball. */
 export const onNode: Image = {
-  base: "node:24-slim",
+  base: "node:26-slim",
   user: 1000,
   install: `COPY --chown=node package*.json *.tgz ./
 RUN if [ -e package-lock.json ]; then npm ci --omit=dev --no-audit --no-fund; \\

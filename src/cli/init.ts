@@ -28,7 +28,7 @@ interface Starter {
   readonly commands: string
 }
 
-const effect = "4.2.1"
+const effect = "4.2.3"
 
 /** The tarball that a project keeps, since the package is in no registry. */
 const tarball = `synod-synod-${release}.tgz`
@@ -146,10 +146,10 @@ const withTarball = (name: string): Starter => {
     name,
     private: true,
     type: "module",
-    engines: { node: ">=24.3.0" },
+    engines: { node: ">=26.0.0" },
     scripts: Object.fromEntries(tasks.map(([task, onNode]) => [task, onNode])),
     dependencies: { "@synod/synod": `file:${tarball}`, effect },
-    devDependencies: { "@types/node": "24.19.3", typescript: "7.1.2" },
+    devDependencies: { "@types/node": "26.6.13", typescript: "7.1.2" },
   }
   const onDeno = lines(tasks.map(([, , onDeno, does]) => [onDeno, does]))
   const manual = "node_modules/@synod/synod/docs"
@@ -162,7 +162,7 @@ const withTarball = (name: string): Starter => {
       ...common(
         name,
         Containers.onNode,
-        "On Node 24.3 or later:\n",
+        "On Node 26 or later:\n",
         block(commands),
         "On Deno, after `npm install`:\n",
         block(onDeno),

@@ -18,7 +18,7 @@ const withMigration = original.replace("ReadOnly,", "Migration, ReadOnly,").repl
 it("serves each edit with the same data, and keeps broken, unfit and unconfirmed code away from it", async () => {
   const [cwd, port] = [temporaryDirectory(), freePorts()]
   const program = `${cwd}/theatre.ts`
-  const imports = { "@synod/synod": "jsr:@synod/synod", effect: "npm:effect@4.2.1" }
+  const imports = { "@synod/synod": "jsr:@synod/synod", effect: "npm:effect@4.2.3" }
   writeFileSync(`${cwd}/deno.json`, JSON.stringify({ links: [process.cwd()], imports }))
   writeFileSync(program, original)
   const [command = "", ...args] = running(program, "dev", "--port", `${port}`)

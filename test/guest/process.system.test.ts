@@ -2,17 +2,17 @@
 import { spawn } from "node:child_process"
 import process from "node:process"
 import { expect, it } from "vitest"
-import { execute, follow, freePorts, running, temporaryDirectory } from "../cli/program.ts"
+import { follow, freePorts, running, temporaryDirectory } from "../cli/program.ts"
 
 const program = "test/guest/guestMain.ts"
 
 const resuming = "node:async_hooks.AsyncResource.prototype.runInAsyncScope"
 
 const hosts = [
-  { host: "Deno", command: () => running(program), ends: ["SIGHUP", "beforeExit", "SIGINT", "SIGTERM"] },
+  { host: "Deno", command: running(program), ends: ["SIGHUP", "beforeExit", "SIGINT", "SIGTERM"] },
   {
     host: "Node",
-    command: async () => [(await execute("npx", ["-y", "node@24", "-p", "process.execPath"])).out, program],
+    command: ["node", program],
     ends: ["SIGHUP", "SIGINT", "SIGTERM"],
   },
 ]
@@ -20,7 +20,7 @@ const hosts = [
 it.each(hosts)(
   "on $host, Synod changes only resolvers, fibers and how the process ends",
   async ({ command, ends, host }) => {
-    const [port, [runtime = "", ...start]] = [freePorts(), await command()]
+    const [port, [runtime = "", ...start]] = [freePorts(), command]
     const members = `a=127.0.0.1:${port}:${port + 100}`
     const args = ["serve", "--node", "a", "--disk", "new", "--directory", temporaryDirectory(), "--members", members]
     const env = { ...process.env, SYNOD_SECRET: "a secret of 16 and more characters" }

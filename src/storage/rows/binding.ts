@@ -49,6 +49,8 @@ const options: Rocks.RocksDatabaseOptions = {
   maxWriteBufferSizeToMaintain: 1,
   parallelismThreads: 2,
   infoLogLevel: 2,
+  // Long texts get files of their own, so that a compaction rarely copies them.
+  minBlobSize: 2048,
   encoding: "binary",
   keyEncoder: {
     readKey: (source, start, end) => source.toString("latin1", start, end),

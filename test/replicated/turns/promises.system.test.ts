@@ -1,18 +1,18 @@
 /** The promises that a handler leaves behind count for its time limit. */
 import { spawn } from "node:child_process"
 import { expect, it, onTestFinished } from "vitest"
-import { execute, follow, running } from "../../cli/program.ts"
+import { follow, running } from "../../cli/program.ts"
 
 const program = "test/replicated/turns/promisesMain.ts"
 
 it.each([
-  { host: "Deno", command: () => running(program) },
+  { host: "Deno", command: running(program) },
   {
     host: "Node",
-    command: async () => [(await execute("npx", ["-y", "node@24", "-p", "process.execPath"])).out, program],
+    command: ["node", program],
   },
 ])("on $host, a run with an endless promise is stopped, and changes nothing", async ({ command }) => {
-  const [runtime = "", ...args] = await command()
+  const [runtime = "", ...args] = command
   const child = spawn(runtime, args, { stdio: ["ignore", "pipe", "pipe"] })
   const { printed } = follow(child)
   onTestFinished(() => void child.kill("SIGKILL"))
