@@ -97,7 +97,10 @@ class Backfill {
   private nextTable(state: StoredState): StoredState["tables"][number] | undefined {
     const { permits } = this.resources.allowance
     if (permits === "anything") this.growing.clear()
-    return permits === "nothing" ? undefined : this.tablesBehind(state).find(({ codec }) => !this.growing.has(codec))
+    if (permits === "nothing") return undefined
+    // Calls may wait for the index of a small table, and that must not wait for a large one.
+    const tables = this.tablesBehind(state).filter(({ codec }) => !this.growing.has(codec))
+    return tables.toSorted((one, other) => one.rows.size - other.rows.size)[0]
   }
 
   private slice(rows: Rows, codec: TableCodec, context: Context): Rows {
@@ -138,7 +141,7 @@ class Backfill {
 const withTable = (state: StoredState, path: ReadonlyArray<string>, rows: Rows): StoredState =>
   state.withData({ stored: withPart(state.stored, path, rows), migrations: state.migrations })
 
-/** Whether every member runs a version of a service that has this migration. */
+/** Whether enough members run a version of a service that has this migration. */
 export type IsCommon = (service: string, migration: string) => boolean
 
 /** Indexes of a table that have other keys than this program gives, although a sample did not show that. */
@@ -161,6 +164,11 @@ export const storedStateOf = ({ service, state }: ServiceInstance): StoredState 
   return violated(`service "${service.name}" has no stored state`)
 }
 
+const awaitsMigration = (service: ServiceInstance): boolean => {
+  const state = storedStateOf(service)
+  return state.pending.length > 0 && state.obstacle?.isLasting === false
+}
+
 /** How long a leader may take to renew the locks of open transactions. It sends no heartbeats meanwhile. */
 const reviewMs = 150
 
@@ -168,7 +176,7 @@ const reviewMs = 150
 export class Upkeep {
   private readonly transactions: OpenTransactions
   private readonly backfills: Map<ServiceInstance, Backfill>
-  /** The services that may need something. */
+  /** The services that may need something. They take turns: one that has had a slice goes to the end. */
   private readonly open: Map<ServiceInstance, Backfill>
   /** What a state becomes when its migrations begin. It is kept while the rows of transactions take several slices. */
   private readonly migrated = new WeakMap<StoredState, StoredState>()
@@ -219,27 +227,38 @@ export class Upkeep {
     return this.named(service)[1].progressOf(table)
   }
 
-  /** What can be done now, if anything. */
+  /** What can be done now, if anything. A service takes no calls until its migrations have begun, so that comes first. */
   next(isCommon: IsCommon): Task | undefined {
-    for (const [service, backfill] of this.open) {
-      if (service.dueWork.isSuspended) continue
-      const state = storedStateOf(service)
+    const task = this.nextMigration(isCommon) ?? this.nextSlice()
+    // Any task is followed by a batch, and that carries out the evictions.
+    return task ?? (this.transactions.hasEvictions ? { mayBeLong: false, run: () => {} } : undefined)
+  }
+
+  private nextMigration(isCommon: IsCommon): Task | undefined {
+    for (const service of this.open.keys()) {
+      if (service.dueWork.isSuspended || !awaitsMigration(service)) continue
+      const { pending } = storedStateOf(service)
       const { name } = service.service
-      if (state.pending.length > 0 && state.obstacle?.isLasting === false) {
-        if (!state.pending.every((migration) => isCommon(name, migration.name))) continue
-        if (this.transactions.holdUp(name, state.pending)) continue
-        const mayBeLong = state.pending.some(({ table }) => table === undefined)
-        const { permits, room } = this.resources.allowance
-        if (mayBeLong && permits === "nothing") continue
-        return { mayBeLong, run: () => this.migrate(service, new Meter(room)) }
-      }
+      if (!pending.every((migration) => isCommon(name, migration.name))) continue
+      if (this.transactions.holdUp(name, pending)) continue
+      const mayBeLong = pending.some(({ table }) => table === undefined)
+      const { permits, room } = this.resources.allowance
+      if (mayBeLong && permits === "nothing") continue
+      return { mayBeLong, run: () => this.migrate(service, new Meter(room)) }
+    }
+    return undefined
+  }
+
+  private nextSlice(): Task | undefined {
+    for (const [service, backfill] of this.open) {
+      if (service.dueWork.isSuspended || awaitsMigration(service)) continue
+      const state = storedStateOf(service)
       if (!backfill.concerns(state)) this.open.delete(service)
-      else if (backfill.canAdvance(state) && !this.transactions.holdUpBackfill(name)) {
+      else if (backfill.canAdvance(state) && !this.transactions.holdUpBackfill(service.service.name)) {
         return { mayBeLong: false, run: () => this.advance(service, backfill) }
       }
     }
-    // Any task is followed by a batch, and that carries out the evictions.
-    return this.transactions.hasEvictions ? { mayBeLong: false, run: () => {} } : undefined
+    return undefined
   }
 
   private named(name: string): readonly [ServiceInstance, Backfill] {
@@ -267,6 +286,8 @@ export class Upkeep {
   }
 
   private advance(service: ServiceInstance, backfill: Backfill): void {
+    this.open.delete(service)
+    this.open.set(service, backfill)
     this.become(service, backfill.advance(storedStateOf(service)))
     // Due work may have needed an index.
     if (!backfill.concerns(storedStateOf(service))) service.dueWork.resume()
