@@ -60,10 +60,11 @@ const logLeaders = Effect.fnUntraced(function* ({ node }: Checked) {
 /** Logs what a started node does, until it fails. When interrupted, a leader hands over first, if its protocol can. */
 const supervise = Effect.fnUntraced(function* (settings: Checked, protocols: Protocols.Protocols) {
   const { failure } = yield* Replica
-  const { book, conflict, noteViolation } = yield* NodeIdentity
+  const { book, conflict, noteStop, noteViolation } = yield* NodeIdentity
   const { leader, leave = Effect.void, resign } = yield* ReplicatedLog
   // A leader that is stopped hands over before it disconnects its clients.
   const handOver = Effect.gen(function* () {
+    noteStop?.()
     const { members, protocol } = book.view
     const claims = protocols.find(({ name }) => name === protocol)
     if (claims?.handOver !== true || members.length === 1) return

@@ -58,8 +58,14 @@ const double = Migration.rows("double", {
 const Doubled = shop({ migrations: [double] })
 
 const clusterOf = Effect.fnUntraced(
-  function* (first: typeof First, { found = founder, nodes = "abc", protocol = "multi-paxos" } = {}) {
-    const common = { settings: { protocol }, protocols: [protocol === "chain" ? chain : PrimaryBackup.primaryBackup] }
+  function* (
+    first: typeof First,
+    { found = founder, migrationsAwait = "all", nodes = "abc", protocol = "multi-paxos" } = {},
+  ) {
+    const common = {
+      settings: { protocol, migrationsAwait },
+      protocols: [protocol === "chain" ? chain : PrimaryBackup.primaryBackup],
+    }
     const programs = Object.fromEntries(
       Array.from(nodes, (node) => [node, found(node, nodes, { services: [first], ...common })]),
     )
@@ -202,6 +208,16 @@ test("after a rollback past a migration, calls, reads, the status and the replic
   expect(yield* fits()).toBe(false)
   yield* deploy(Doubled)
   expect(yield* fits()).toBe(true)
+})
+
+test("with all-but-one, a migration begins while the last old node is down, but not with a single new one", function* () {
+  const { All, deploy, Place, site, status } = yield* clusterOf(First, { migrationsAwait: "all-but-one" })
+  yield* Place({ name: "a" })
+  yield* Effect.andThen(deploy(Doubled, "a"), site.crash(id("c")))
+  yield* Effect.sleep("10 seconds")
+  expect([(yield* status("a")).unserved, (yield* status("b")).unserved]).toEqual([["Shop"], []])
+  yield* deploy(Doubled, "b")
+  expect((yield* All()).map(({ cents }) => cents)).toEqual([2 * 499])
 })
 
 test("the status shows how far a migration has come, and it goes on after a crash of all nodes", function* () {

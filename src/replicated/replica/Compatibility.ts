@@ -286,7 +286,7 @@ export class Compatibility {
     const minApplied = Math.max(this.handOverWantedAt ??= installedEnd(), installedEnd() - usualLag)
     return Effect.flatMap(Effect.delay(others, catchUpMs), (peers) => {
       const { unserved: own = [] } = this
-      const better = peers.find(({ applied = 0, unserved, votes }) =>
+      const better = peers.filter(({ isStopping }) => isStopping !== true).find(({ applied = 0, unserved, votes }) =>
         votes === true && applied >= minApplied && unserved !== undefined && unserved.length < own.length
       )
       if (better === undefined || !isLeader()) return Effect.void

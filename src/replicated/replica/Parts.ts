@@ -110,6 +110,7 @@ const commonServicesOf = ({ core, options: { host, services }, viewRequests }: P
     own: Catalogs.of(services),
     digests: host === undefined ? new Map() : host.catalogs,
     view: () => host && viewRequests.view,
+    migratesEarly: host?.migratesEarly,
   })
 
 /** Older rules know no quota. */
@@ -195,7 +196,7 @@ export class Parts {
       installedEnd,
       hasReplayed: () => this.applier.hasReplayed,
       longReads,
-      isCommon: (service, migration) => commonServices.lacking(service, migration).length === 0,
+      isCommon: (service, migration) => commonServices.mayBegin(service, migration),
       isDeploying: () => commonServices.isDeploying,
     })
     this.ticker = new Ticker(machine, clock, timers, () => leader.tick(), setAlarm)

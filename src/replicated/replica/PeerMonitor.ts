@@ -26,6 +26,7 @@ export interface Peer extends Fullness, Partial<DiskUse> {
   readonly digests?: Digests | undefined
   readonly unserved?: ReadonlyArray<string> | undefined
   readonly votes?: boolean
+  readonly isStopping?: boolean | undefined
   readonly applied?: number
   readonly decided?: number
 }

@@ -125,6 +125,10 @@ export interface Host {
   readonly catalogs: ReadonlyMap<NodeId, number>
   /** The quota that the node sets when it leads. */
   readonly quota: number
+  /** Whether a migration of rows may begin while one member lacks it. */
+  readonly migratesEarly?: boolean
+  /** Whether the node has begun to stop. */
+  readonly isStopping?: () => boolean
   /** How far the node's disk has come. */
   readonly disk: () => messages.Status["disk"]
   /** Keeps the node from ever serving on its disk again. */

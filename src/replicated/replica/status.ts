@@ -128,6 +128,7 @@ export const makeStatus = (
         ...unserved && { unserved, progress },
         services: catalog === undefined || catalog === Catalogs.digestOf(own) ? Catalogs.versionsOf(own) : own,
         ...host && { cluster: host.identity() },
+        ...host?.isStopping?.() === true && { isStopping: true },
         ...divergences && { divergences },
         ...isPeer && { digests: digests?.(), disk: host?.disk(), comparesCallers: true },
         ...!isPeer && machine.ownership && { partition: partitionOf(machine, machine.ownership) },

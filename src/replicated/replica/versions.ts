@@ -109,7 +109,7 @@ export class CommonRules {
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// The versions of the services. A migration waits until all members have it.
+// The versions of the services. A migration waits until all members have it, or all but one.
 
 interface CommonServicesDependencies {
   readonly self: NodeId
@@ -117,6 +117,8 @@ interface CommonServicesDependencies {
   /** The digest of each peer's catalog, from the moment that it connects. A peer of an older version gives none. */
   readonly digests: ReadonlyMap<NodeId, number>
   readonly view: () => View.View | undefined
+  /** See `Host`. */
+  readonly migratesEarly?: boolean | undefined
   readonly nowMs: () => number
 }
 
@@ -177,6 +179,15 @@ export class CommonServices {
   /** Whether this node's version of a service has a migration that older versions of Synod could not follow. */
   movesTables(service: string): boolean {
     return this.with.own.some(({ movesTables, name }) => name === service && movesTables === true)
+  }
+
+  /**
+   * Whether enough members have a migration of this node's for it to begin. Those that have it must be a majority, and a member
+   * whose Synod may be unable to follow it is never left out.
+   */
+  mayBegin(service: string, migration: string): boolean {
+    const mayLeaveOneOut = this.with.migratesEarly === true && this.others.length > 1 && !this.movesTables(service)
+    return this.lacking(service, migration).length <= (mayLeaveOneOut ? 1 : 0)
   }
 
   /** The members that are not known to have a migration of this node's, and a version of Synod that can follow it. */

@@ -178,6 +178,8 @@ export const Status = Message.make("Status", {
   tables: Schema.optional(Schema.Array(TableSize)),
   /** On request. Older nodes do not send it. */
   traffic: Schema.optional(Traffic),
+  /** Set once the node has begun to stop. Nobody should hand over to it. */
+  isStopping: Schema.optional(Schema.Boolean),
   /** For peers only. Set if the node finds a key whose caller has other fields; older versions of Synod do not. */
   comparesCallers: Schema.optional(Schema.Boolean),
   /** For peers only: what the node has computed, and how far its disk has come. */

@@ -42,6 +42,8 @@ export interface NodeIdentityService {
   readonly conflict: MembershipRecord.MembershipRecord["failure"]
   /** Records that the node has violated an invariant, so that it does not start on this disk again. */
   readonly noteViolation: (problem: string) => Effect.Effect<void>
+  /** Tells the peers that the node has begun to stop. */
+  readonly noteStop?: () => void
 }
 
 /** The place of this node. */
@@ -58,7 +60,7 @@ const makeHost: (
   newId: string,
   catalogs: Host["catalogs"],
 ) => Effect.Effect<Host, never, Scope.Scope> = Effect.fnUntraced(
-  function* ({ cluster: name, node: self, quota }, { current, modify }, book, newId, catalogs) {
+  function* ({ cluster: name, migrationsAwait, node: self, quota }, { current, modify }, book, newId, catalogs) {
     const fork = yield* FiberSet.makeRuntime()
     /** A lineage holds from the moment of the decision, while the disk still syncs it. */
     let decided: Lineage | undefined
@@ -73,6 +75,7 @@ const makeHost: (
         : current().others.find((other) => other.node === node)?.rules ?? ClusterVersion.assumed
     return {
       quota,
+      migratesEarly: migrationsAwait === "all-but-one",
       catalogs,
       identity: () => ({ name, ...current().cluster ?? decided ?? { id: null, ancestors: [] } }),
       source: () => current().source?.contents ?? null,
@@ -385,12 +388,14 @@ const make = Effect.fnUntraced(function* (settings: Settings, dependencies: Depe
   const catalogs = new Map<NodeId, number>()
   const host = yield* makeHost(settings, record, book, unique, catalogs)
   const isRemoved = (peer: NodeId) => !View.lists(book.view, peer) && View.find(book.view.vacated, peer) !== undefined
+  let isStopping = false
   return {
     first,
     self,
     book,
     identity: host.identity,
-    host,
+    host: { ...host, isStopping: () => isStopping },
+    noteStop: () => void (isStopping = true),
     hasMetAll: () => Membership.hasMetAll(record.current()),
     notePeers: peerNoter(record),
     noteViolation: (problem: string) =>

@@ -44,7 +44,7 @@ export const makeHandOver = (self: NodeId, { status }: Client, { handOver }: Rep
     for (let [fitMs, decided] = [0, 0];;) {
       const answers = answersOf(yield* Effect.delay(status, checkEveryMs))
       const [own, other] = [self, to].map((name) => answers.find(({ node }) => node === name))
-      const keepsUp = other?.votes && other.leader === self && other.applied >= decided
+      const keepsUp = other?.votes && other.isStopping !== true && other.leader === self && other.applied >= decided
       fitMs = own && keepsUp && Equal.equals(programOf(own), programOf(other)) ? fitMs + checkEveryMs : 0
       decided = own?.decided ?? decided
       if (fitMs < waitMs) continue

@@ -37,6 +37,7 @@ export interface Settings {
   readonly viewService: ReadonlyArray<string>
   readonly serves: "services" | "views"
   readonly workers: "all" | "none"
+  readonly migrationsAwait: "all" | "all-but-one"
   readonly partition: number
   readonly clusters: Option.Option<string>
   readonly clusterTokens: Option.Option<Redacted.Redacted>
@@ -160,6 +161,10 @@ export const settings: { readonly [Name in keyof Settings]: Setting<Settings[Nam
   workers: setting(
     "all; or none, so that this node runs no jobs, and leaves them to other nodes and to synod work",
     withDefault("KIND", Schema.Literals(["all", "none"]), "all"),
+  ),
+  migrationsAwait: setting(
+    "all members; or all-but-one, so that no call waits while the last old node restarts. Then you can go back only until the last but one has the migration",
+    withDefault("KIND", Schema.Literals(["all", "all-but-one"]), "all"),
   ),
   partition: setting(
     "The number of this cluster among the partitions. With any other than 0, it serves nobody until synod partitions split gives it actors",
