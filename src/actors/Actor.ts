@@ -28,6 +28,7 @@ import * as Contract from "./contract.ts"
 import * as Service from "./implement.ts"
 import type { Actor, ActorKey, Definition, Implementation, Options, TableSchemas, Usable } from "./types.ts"
 
+export { Migrations } from "./PayloadMigrations.ts"
 export type * from "./types.ts"
 
 /** Defines the contract of a type of actor. A web page that imports only this bundles no handler. */

@@ -29,6 +29,8 @@ export interface Message {
 export interface Enqueued {
   readonly job: string
   readonly payload: Schema.Json
+  /** See `Entry`. */
+  readonly version?: number
   readonly orderBy: string | undefined
   readonly name: string | undefined
 }

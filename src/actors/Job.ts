@@ -19,6 +19,7 @@
 import { type Cause, type Cron, Duration, Effect, Schedule, Schema, SchemaIssue, type Scope } from "effect"
 import { once } from "../internal/memoize.ts"
 import { checkOptions } from "../internal/options.ts"
+import type { OfPayload } from "../replicated/machine/deploy/Migration.ts"
 import type { ReplicatedClient, ReplicatedService } from "../replicated/mod.ts"
 import * as SchemaCodec from "../runtime/SchemaCodec.ts"
 import { withTurn } from "./Current.ts"
@@ -26,6 +27,7 @@ import { failureOf, isAnswerOf } from "./jobs/declared.ts"
 import { problemWithSchedule } from "./jobs/Retries.ts"
 import type { Attempt, Definition, Worker } from "./jobs/Work.ts"
 import { makeWorker } from "./jobs/worker.ts"
+import { check as checkMigrations, PayloadMigrations } from "./PayloadMigrations.ts"
 import type { JobTypes } from "./types.ts"
 
 export type { Attempt, Offer, Worker } from "./jobs/Work.ts"
@@ -33,6 +35,8 @@ export type { Attempt, Offer, Worker } from "./jobs/Work.ts"
 /** The options of `Job.make`. */
 export interface Options<Payload, Success, Error, E> {
   readonly payload: Schema.Codec<Payload, unknown>
+  /** The steps that convert the payloads of waiting jobs, the oldest first. Make them with `Migration.payload`. Default: none. */
+  readonly migrations?: ReadonlyArray<OfPayload>
   /** Default: `Schema.Void`. */
   readonly success?: Schema.Codec<Success, unknown>
   /** The errors that are an answer, such as a declined card. They are not retried. Default: none. */
@@ -85,6 +89,7 @@ export interface Job<Name extends string, Payload, Success, Error = never>
 
 const forms = {
   payload: "any",
+  migrations: "array",
   success: "any",
   error: "any",
   retry: "any",
@@ -114,10 +119,23 @@ export const make = <const Name extends string, Payload, E, Success = void, Erro
   if (!Duration.isPositive(timeout)) throw new TypeError(`"timeout" of the job "${name}" must be positive`)
   const problem = problemWithSchedule(retry)
   if (problem !== undefined) throw new TypeError(`"retry" of the job "${name}" ${problem}`)
+  const { migrations: steps = [] } = options
+  checkMigrations(`the job "${name}"`, steps)
+  const migrations = new PayloadMigrations(steps)
   const ended: Schema.Top = Schema.Result(success, failureOf(options.error))
   // Without a Schema, `Success` and `Error` have their defaults.
   const result = ended as JobTypes<Name, Payload, Success, Error>["result"]
-  const work: object = { name, payload, result, isAnswer: isAnswerOf(error), concurrency, retry, timeout, run }
+  const work: object = {
+    name,
+    payload,
+    migrations,
+    result,
+    isAnswer: isAnswerOf(error),
+    concurrency,
+    retry,
+    timeout,
+    run,
+  }
   const payloads = once(() => SchemaCodec.make(payload))
   const refuse = (issue: SchemaIssue.Issue) =>
     Effect.die(new TypeError(`a job "${name}" does not match its Schema: ${SchemaIssue.makeFormatterDefault()(issue)}`))
@@ -134,6 +152,7 @@ export const make = <const Name extends string, Payload, E, Success = void, Erro
               payload: payloads().encode(made),
               orderBy: JSON.stringify(options.orderBy),
               name: options.name,
+              ...migrations.stamp,
             }),
         ),
     )

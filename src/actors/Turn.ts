@@ -27,6 +27,7 @@ import * as limits from "./limits.ts"
 import { problemOfNesting } from "./nesting.ts"
 import { nowOf } from "./Now.ts"
 import * as Outbox from "./Outbox.ts"
+import { migrationsOf } from "./PayloadMigrations.ts"
 import { isReplayed } from "./replayed.ts"
 import { lackOfRoom } from "./replayedRoom.ts"
 import { Room } from "./Room.ts"
@@ -271,14 +272,20 @@ export class Turn implements Running {
     })
   }
 
-  enqueue({ job, name, orderBy, payload: json }: Enqueued): Effect.Effect<void> {
+  enqueue({ job, name, orderBy, payload: json, ...stamp }: Enqueued): Effect.Effect<void> {
     this.checkUse(job)
     const payload = this.textOf("the payload of a job", json)
     const { address: { name: service, text: actor }, room: { hops } } = this
     const drawId = isReplayed(this.info) ? freshId : unseededId
     return Effect.flatMap(Effect.zip(drawId, this.storedCaller(false)), ([id, caller]) => {
       const lane = orderBy === undefined ? `${job}#${id}` : Outbox.laneTo(job, orderBy)
-      const own = { id, isAwaited: this.type.awaited.has(job), dateMs: null, ...name !== undefined && { name } }
+      const own = {
+        id,
+        isAwaited: this.type.awaited.has(job),
+        dateMs: null,
+        ...name !== undefined && { name },
+        ...stamp,
+      }
       return this.append({ actor, kind: "job", lane, service, procedure: job, payload, hops, ...own, ...caller })
     })
   }
@@ -332,6 +339,7 @@ export class Turn implements Running {
       procedure: rpc._tag,
       payload: this.textOf("a message", payload),
       hops: this.room.hops,
+      ...migrationsOf(rpc).stamp,
       ...caller,
     }))
   }

@@ -19,14 +19,16 @@ import type { ProvidedByKey } from "../replicated/machine/Service.ts"
 import type { Any, Call } from "../replicated/ReplicatedService.ts"
 import * as SchemaCodec from "../runtime/SchemaCodec.ts"
 import type { Channel } from "../services/partitions/letters.ts"
+import { resultProcedureOf } from "./admin.ts"
 import * as Channels from "./Channels.ts"
 import type { Contract } from "./contract.ts"
 import { Deletions } from "./deletion/Deletions.ts"
 import { Renames } from "./deletion/Renames.ts"
 import { isReplayed } from "./replayed.ts"
 import * as StoredCallers from "./StoredCallers.ts"
-import type { Worker } from "./jobs/Work.ts"
+import { migrationsOfJob, type Worker } from "./jobs/Work.ts"
 import { type Draft, type Entry, type EntryKey, Outbox } from "./Outbox.ts"
+import { migrationsOf, PayloadMigrations } from "./PayloadMigrations.ts"
 import { share, type Shared, type SharedTable, type StoredRow, type Wrapping, wrappingOf } from "./tables.ts"
 import type { StateIndexes } from "./types.ts"
 
@@ -71,6 +73,8 @@ export const rowKeyOf = (keys: ActorKeys, key: ActorKey): Table.Key =>
 /** A later version may add a table, which the stored state then lacks. */
 const orEmpty = (table: Schema.Top) => Schema.withDecodingDefaultKey<Schema.Top>(Effect.succeed([]))(table)
 
+const noMigrations = new PayloadMigrations([])
+
 /** A type of actor. */
 export class Type {
   readonly contract: Contract
@@ -95,6 +99,8 @@ export class Type {
   /** The state of a service without actors. */
   readonly empty: State
   private readonly provided: Provided
+  /** The steps for the results of its jobs, by their procedures. */
+  private readonly ofResults: ReadonlyMap<string, PayloadMigrations | undefined>
 
   /** Throws if the definition is invalid. */
   constructor(
@@ -112,6 +118,9 @@ export class Type {
     this.receivers = new Map([...others, contract].map((one) => [one.name, one]))
     this.uses = new Set([...this.receivers.keys(), ...jobs.keys()])
     this.jobs = jobs
+    this.ofResults = new Map(
+      jobs.entries().map(([job, one]) => [resultProcedureOf(job), migrationsOfJob(one)?.ofResults]),
+    )
     const ofState = migrations.filter((step) => step?.table === undefined)
     this.layout = ofState.length
     this.renames = once(() => new Renames(ofState))
@@ -160,6 +169,12 @@ export class Type {
     return Option.getOrUndefined(
       Option.filter(Table.get(system.outbox, key), (entry) => this.isOwned(entry, partition)),
     )
+  }
+
+  /** The steps for the payload of a message or a timer. */
+  migrationsOf({ procedure, service }: Entry): PayloadMigrations {
+    const rpc = this.receivers.get(service)?.rpcs.requests.get(procedure)
+    return (rpc === undefined ? this.ofResults.get(procedure) : migrationsOf(rpc)) ?? noMigrations
   }
 
   /** The actor whose state is in the row with this key. */

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Effect, Predicate, PrimaryKey, Record, type Schema } from "effect"
+import { Context, Effect, Predicate, PrimaryKey, Record, type Schema } from "effect"
 import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import { checkOptions } from "../internal/options.ts"
@@ -16,6 +16,7 @@ import * as Admin from "./admin.ts"
 import { type Address, type Message, withTurn } from "./Current.ts"
 import { listing } from "./list.ts"
 import { PartitionKey } from "./PartitionKey.ts"
+import * as PayloadMigrations from "./PayloadMigrations.ts"
 import type { Actor, Options, Usable } from "./types.ts"
 
 /** A procedure without its types. */
@@ -99,6 +100,9 @@ export const make = <Name extends string, Key, Rpcs extends Rpc.Any>(
     throw new TypeError(`the actor "${name}" needs the option "rpcs"; make it with RpcGroup.make`)
   }
   checkNames(name, options.rpcs)
+  for (const [tag, { annotations }] of options.rpcs.requests) {
+    PayloadMigrations.check(`the procedure "${name}.${tag}"`, Context.get(annotations, PayloadMigrations.Migrations))
+  }
   const untyped: object = options
   // `ActorKeys` checks the key.
   const contract = erased(name, untyped as Options<ActorKey, Rpc.Any>)

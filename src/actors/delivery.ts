@@ -37,7 +37,7 @@ const handle = (type: Type, entry: Outbox.Entry, room: Room, call: Call): Effect
   Effect.suspend(() => {
     const provided = entry.provided === undefined ? undefined : type.decodeCaller(entry.provided, entry.service, call)
     if (typeof provided === "string") return Effect.die(new Error(provided))
-    const called = dispatch(entry.service, entry.procedure, JSON.parse(entry.payload))
+    const called = dispatch(entry.service, entry.procedure, type.migrationsOf(entry).read(entry))
     const delivered = Effect.provideService(called, Current, { _tag: "Delivery", room })
     return provided === undefined ? delivered : Effect.provideContext(delivered, provided)
   })

@@ -22,6 +22,7 @@ import type { AnyJob } from "./Job.ts"
 import { asReplayed, type Ended } from "./jobs/declared.ts"
 import * as Queues from "./jobs/queues.ts"
 import { noteUser } from "./jobs/Work.ts"
+import type { Entry } from "./Outbox.ts"
 import { onDueOf } from "./onDue.ts"
 import { placementOf } from "./placement.ts"
 import { isReplayed } from "./replayed.ts"
@@ -161,6 +162,7 @@ export const implement = (actor: Usable, definition: Definition): ReplicatedServ
   const receivers = {
     actors: new Map([...others, { name, rpcs: own }].map(({ name, rpcs }) => [name, rpcs.requests])),
     jobs: workers,
+    migrationsOf: (entry: Entry) => type.migrationsOf(entry),
     mayNeed: (key: string) => hasMiddleware(contract) && !Object.hasOwn(provided, key),
   }
   const service: object = {

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Cause, Exit, Iterable, type Schema } from "effect"
+import { Cause, Exit, Iterable, Result, type Schema } from "effect"
 import { memoize } from "effect/Function"
 import type * as Rpc from "effect/rpc/Rpc"
 import { counted } from "../internal/counted.ts"
@@ -15,37 +15,62 @@ import type { JsonCodec } from "../runtime/SchemaCodec.ts"
 import { resultProcedureOf } from "./admin.ts"
 import { type Channels, messagesIn } from "./Channels.ts"
 import { type Entry, isJob, variantOf } from "./Outbox.ts"
+import type { PayloadMigrations, Waiting } from "./PayloadMigrations.ts"
 import * as StoredCallers from "./StoredCallers.ts"
 
-/** Why a codec refuses this JSON; `undefined` if it does not. */
-export const faultIn = (codec: Pick<JsonCodec<unknown>, "decode">, json: string): string | undefined => {
-  const decoded = codec.decode(JSON.parse(json))
-  if (Exit.isSuccess(decoded)) return undefined
-  return `its payload does not match the Schema: ${messageOf(Cause.squash(decoded.cause))}`
+type Decoder = Pick<JsonCodec<unknown>, "decode">
+
+const decodeWith = (codec: Decoder, json: Schema.Json): Result.Result<unknown, string> => {
+  const decoded = codec.decode(json)
+  if (Exit.isSuccess(decoded)) return Result.succeed(decoded.value)
+  return Result.fail(`its payload does not match the Schema: ${messageOf(Cause.squash(decoded.cause))}`)
 }
+
+const faultAmong = (read: Result.Result<unknown, string>): string | undefined =>
+  Result.isFailure(read) ? read.failure : undefined
+
+/** Why a codec refuses this JSON; `undefined` if it does not. */
+export const faultIn = (codec: Decoder, json: string): string | undefined =>
+  faultAmong(decodeWith(codec, JSON.parse(json)))
+
+/** Migrates and decodes a payload, or says why it cannot. */
+export const readPayload = (
+  codec: Decoder,
+  migrations: PayloadMigrations,
+  waiting: Waiting,
+): Result.Result<unknown, string> =>
+  Result.flatMap(
+    Result.try({ try: () => migrations.read(waiting), catch: messageOf }),
+    (json) => decodeWith(codec, json),
+  )
+
+/** Why a payload cannot be read; `undefined` if it can. */
+export const faultInPayload = (...given: Parameters<typeof readPayload>): string | undefined =>
+  faultAmong(readPayload(...given))
 
 // The Schemas of procedures need no services.
 const codecOf = memoize((rpc: Rpc.Any) => Exact.make(propsOf(rpc).payloadSchema as Schema.Codec<unknown, unknown>))
 
 interface Reader {
-  readonly faultIn: (payload: string) => string | undefined
+  readonly faultIn: (payload: string, version?: number) => string | undefined
 }
 
 /** What a type of actor can send to and enqueue, by name. */
 export interface Receivers {
   readonly actors: ReadonlyMap<string, ReadonlyMap<string, Rpc.Any>>
   readonly jobs: ReadonlyMap<string, Reader>
+  readonly migrationsOf: (entry: Entry) => PayloadMigrations
   /** Whether a handler may still read the provided service with this key, although it has no Schema. */
   readonly mayNeed: (key: string) => boolean
 }
 
 /** Why a job cannot run with this worker, or without one; `undefined` if it can. */
-export const faultOfJob = (worker: Reader | undefined, { payload, procedure }: Entry): string | undefined =>
-  worker === undefined ? `"${procedure}" is no longer in the option "uses"` : worker.faultIn(payload)
+export const faultOfJob = (worker: Reader | undefined, { payload, procedure, version }: Entry): string | undefined =>
+  worker === undefined ? `"${procedure}" is no longer in the option "uses"` : worker.faultIn(payload, version)
 
 /** Why this version cannot read an entry; `undefined` if it can. */
-export const faultOf = ({ actors, jobs }: Receivers, entry: Entry): string | undefined => {
-  const { isAwaited, payload, procedure, service } = entry
+export const faultOf = ({ actors, jobs, migrationsOf }: Receivers, entry: Entry): string | undefined => {
+  const { isAwaited, procedure, service } = entry
   const procedures = actors.get(service)
   if (procedures === undefined) return `"${service}" is no longer in the option "uses"`
   if (isJob(entry)) {
@@ -53,7 +78,9 @@ export const faultOf = ({ actors, jobs }: Receivers, entry: Entry): string | und
     return faultOfJob(jobs.get(procedure), entry) ?? (isUnheard ? 'it has no handler in "onResult"' : undefined)
   }
   const rpc = procedures.get(procedure)
-  return rpc === undefined ? "this version has no such procedure" : faultIn(codecOf(rpc), payload)
+  return rpc === undefined
+    ? "this version has no such procedure"
+    : faultInPayload(codecOf(rpc), migrationsOf(entry), entry)
 }
 
 /** Only its handler gets the caller of an entry, so that of a job matters only if its result is awaited. */
@@ -85,7 +112,9 @@ export const describeAll = (receivers: Receivers, schemas: ProvidedByKey, system
     group.count++
   }
   return found.values().map(({ count, fault, noun, to }) =>
-    `${counted(count, `waiting ${noun}`)} ${to}: ${fault}. Keep what reads them, or first discard them ` +
+    `${
+      counted(count, `waiting ${noun}`)
+    } ${to}: ${fault}. Keep what reads them, convert them with Migration.payload, or first discard them ` +
     `with "synod messages"${fault.includes("Missing key") ? ". If that field is new, make it optional" : ""}`
   )
 }

@@ -28,7 +28,7 @@ import { shortenDefect } from "../../replicated/machine/longDefects.ts"
 import { toMs } from "../../services/stores/rows.ts"
 import { HostCommand } from "../../services/workers.ts"
 import { keptError } from "../keptError.ts"
-import { faultIn } from "../unreadable.ts"
+import { readPayload } from "../unreadable.ts"
 import { asText, failure } from "./failures.ts"
 import { Intake } from "./Intake.ts"
 import type { Lease } from "./Lease.ts"
@@ -223,18 +223,17 @@ export class Runner {
 
   private conclude(job: Claimed, lease: Lease, json: string): Effect.Effect<Conclusion, never, ReplicatedClient> {
     const decided = Effect.flatMap(Clock.currentTimeMillis, (beganMs) => {
-      const { payloads } = this.work
-      const payload = payloads().decode(JSON.parse(json))
-      if (Exit.isFailure(payload)) return this.decline(json)
-      return Effect.flatMap(this.attempt(job, lease, payload.value), (exit) => this.judge(job, lease, exit, beganMs))
+      const { migrations, payloads } = this.work
+      const payload = readPayload(payloads(), migrations, { payload: json, version: job.version })
+      if (Result.isFailure(payload)) return this.decline(payload.failure)
+      return Effect.flatMap(this.attempt(job, lease, payload.success), (exit) => this.judge(job, lease, exit, beganMs))
     })
     const contained = Effect.provideService(containing(decided), ReplicatedClient, this.client)
     const guarded = Effect.scoped(Effect.andThen(limitBlocking(this.work), contained))
     return Effect.catchCause(guarded, (cause) => Effect.succeed(ended(failure(reasonOf(cause)))))
   }
 
-  private decline(payload: string): Effect.Effect<Conclusion> {
-    const fault = faultIn(this.work.payloads(), payload)
+  private decline(fault: string): Effect.Effect<Conclusion> {
     const warning = `this worker cannot read a job; run a version that can, here and on the nodes: ${fault}`
     const warn = this.isOutdated ? Effect.void : Effect.logWarning(keptError(warning))
     this.isOutdated = true

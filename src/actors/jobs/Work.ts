@@ -9,6 +9,7 @@ import type { JsonCodec } from "../../runtime/SchemaCodec.ts"
 import { workers } from "../../services/workers.ts"
 import type { Contract } from "../contract.ts"
 import type { Entry } from "../Outbox.ts"
+import type { PayloadMigrations } from "../PayloadMigrations.ts"
 
 /** Hands a job to the queue from which the workers of older versions take it. */
 export type Offer = (entry: Entry) => Effect.Effect<void>
@@ -17,8 +18,8 @@ export type Offer = (entry: Entry) => Effect.Effect<void>
 export interface Worker {
   readonly uses: ReadonlyArray<ReplicatedService.Any>
   readonly offer: Offer
-  /** Why this version cannot run a job with this JSON as its payload; `undefined` if it can. */
-  readonly faultIn: (payload: string) => string | undefined
+  /** Why this version cannot run a job with this JSON as its payload, after so many migrations; `undefined` if it can. */
+  readonly faultIn: (payload: string, version?: number) => string | undefined
   readonly run: ReplicatedService.Singletons[string]
 }
 
@@ -34,6 +35,7 @@ export interface Attempt {
 export interface Definition {
   readonly name: string
   readonly payload: Schema.Codec<unknown, unknown>
+  readonly migrations: PayloadMigrations
   readonly result: Schema.Codec<Result.Result<unknown, unknown>, unknown>
   /** Whether an error is one that the job declares. */
   readonly isAnswer: (error: unknown) => boolean
@@ -53,6 +55,9 @@ export interface Work extends Definition {
 
 /** The work behind the `offer` of each worker, and behind its `run` once a service lists that among its singletons. */
 export const works: WeakMap<object, Work> = new WeakMap()
+
+/** The steps for the payloads of a worker's jobs. */
+export const migrationsOfJob = ({ offer }: Worker): PayloadMigrations | undefined => works.get(offer)?.migrations
 
 /** Tells a worker where to look for its jobs, and nodes that it is a worker. A program may have wrapped its `run`. */
 export const noteUser = ({ offer, run }: Worker, user: Contract): void => {

@@ -110,6 +110,7 @@ function* beginAttempt(outbox: Outbox, job: Lifecycle.Begun, { node, wants }: Cl
     ...job.progress.hasWaited && { hasWaited: true },
     ...cancellation && { cancellation },
     payload: payload.length > maxInlineLength ? payload.length : payload,
+    ...job.version !== undefined && { version: job.version },
     history,
     hasNext: Outbox.hasNext(Table.unlocked(outbox), job),
     ...extension,

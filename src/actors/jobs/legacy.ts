@@ -23,6 +23,7 @@ import { type Now, nowOf } from "../Now.ts"
 import * as Outbox from "../Outbox.ts"
 import { isReplayed } from "../replayed.ts"
 import { type State, type System, type Type, withSystem } from "../Type.ts"
+import type { PayloadMigrations } from "../PayloadMigrations.ts"
 import { faultOfJob } from "../unreadable.ts"
 import * as Lifecycle from "./lifecycle.ts"
 import type { Source } from "./procedures.ts"
@@ -46,11 +47,11 @@ const ticket = "queue"
 
 const elementsPerCall = 32
 
-export const offerTo = (name: string): Offer => (job) => {
+export const offerTo = (name: string, migrations: PayloadMigrations): Offer => (job) => {
   const element: typeof Element.Type = {
     service: job.service,
     entry: Outbox.keyOf(job),
-    payload: JSON.parse(job.payload),
+    payload: migrations.read(job),
   }
   const id = job.id ?? violated("a job has no id")
   const added = { queue: queueOf(name), id, json: JSON.stringify(element), isNamed: false, delayMs: 0 }

@@ -265,7 +265,7 @@ const faultOfResult = ({ jobs }: Type, job: Job, { result }: Ending): string | u
 }
 
 const resultOf = (
-  { actor, hops, origin, payload, procedure, provided, service }: Job,
+  { actor, hops, origin, payload, procedure, provided, service, version }: Job,
   { result }: Ending,
 ): Outbox.Draft => ({
   actor,
@@ -278,6 +278,7 @@ const resultOf = (
   lane: Outbox.laneTo(service, actor),
   ...provided !== undefined && { provided },
   ...origin !== undefined && { origin },
+  ...version !== undefined && { version },
 })
 
 /** The job in the stage "Stopping", with this ending; `undefined` if no attempt is under way. */

@@ -74,6 +74,8 @@ export const Claimed = Schema.Struct({
   attempt: Schema.Natural,
   /** Its JSON, or only the length of that if it is long. */
   payload: Schema.Union([Schema.String, Schema.Natural]),
+  /** See `Entry`. */
+  version: Schema.optionalKey(Schema.Natural),
   history: Schema.NullOr(History),
   /** Whether another job waits in its lane. */
   hasNext: Schema.Boolean,

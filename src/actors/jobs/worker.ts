@@ -11,7 +11,7 @@ import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import * as Exact from "../../replicated/machine/Exact.ts"
 import * as SchemaCodec from "../../runtime/SchemaCodec.ts"
 import { Isolation, TakesJobs } from "../../services/workers.ts"
-import { faultIn } from "../unreadable.ts"
+import { faultInPayload } from "../unreadable.ts"
 import { Claimer } from "./Claimer.ts"
 import { type Feeds, openFeeds, until } from "./Feed.ts"
 import { claimSafely } from "./isolation.ts"
@@ -96,12 +96,12 @@ export const makeWorker = (definition: Definition): Worker => {
     results: once(() => SchemaCodec.make(definition.result)),
     users: new Map(),
   }
-  const offer = Legacy.offerTo(work.name)
+  const offer = Legacy.offerTo(work.name, work.migrations)
   works.set(offer, work)
   return {
     uses: Legacy.uses,
     offer,
-    faultIn: (payload) => faultIn(payloads(), payload),
+    faultIn: (payload, version) => faultInPayload(payloads(), work.migrations, { payload, version }),
     run: ({ node }) => workAtNode(work, node),
   }
 }

@@ -14,6 +14,7 @@ import { type Definition, isNote, unplacedIn, weightFunction, weights } from "..
 import { compare, type Key } from "../../../model/table/Key.ts"
 import { type Header, lentRows, Row, type Rows, type Stored } from "../../../model/table/Rows.ts"
 import { type Source, TableValue } from "../../../model/table/value.ts"
+import { passThrough } from "../deploy/reversals.ts"
 import { bytesOfRow } from "../deploy/room.ts"
 import { OnStore } from "../rows/OnStore.ts"
 import { type BeginSlice, type IsOver, untimed } from "../slice.ts"
@@ -236,12 +237,13 @@ export class TableCodec implements Codec {
     return (code, run) => this.limitsIn(context).run({ code, key, row, run })
   }
 
-  /** The data of a row after the migrations that it has yet to pass. Throws if one fails. */
+  /** The data of a row after the migrations that it has yet to pass. Throws if one fails that none reverses. */
   private migrated(key: Key, row: Row, { migrations }: Header, context: Context): Stored {
     if (row.version === migrations.length) return row.stored
     const runStep = this.stepsFor(key, row, context)
-    return migrations.slice(row.version)
-      .reduce((data, name) => runStep(`the migration "${name}"`, () => context.migrate(name, data)), row.stored)
+    const apply = (name: string, data: Stored) => runStep(`the migration "${name}"`, () => context.migrate(name, data))
+    const isReversal = (later: string, earlier: string) => context.reverses?.(later, earlier) === true
+    return passThrough(migrations.slice(row.version), row.stored, apply, isReversal)
   }
 
   /** Whether the last load has given up building the indexes of a few rows. Each further try would stall the node again. */

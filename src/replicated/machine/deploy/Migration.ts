@@ -5,14 +5,31 @@
  */
 import type { Schema } from "effect"
 
-/** A step. Each runs once in the life of a cluster, so never rename one, and keep it in the list. */
-export interface Migration {
+/** What all steps have. Never rename one, and keep it in its list. */
+export interface Step {
   readonly name: string
-  /** The place of the table whose rows it converts, as in "state.users"; `undefined` if it converts the state. */
-  readonly table: string | undefined
   readonly from: Schema.Codec<unknown, unknown>
   readonly to: Schema.Codec<unknown, unknown>
   readonly convert: (old: unknown) => unknown
+  /** See `Reversal`. */
+  readonly reverses?: string | undefined
+}
+
+/** A step for the data of a service. Each runs once in the life of a cluster. */
+export interface Migration extends Step {
+  /** The place of the table whose rows it converts, as in "state.users"; `undefined` if it converts the state. */
+  readonly table: string | undefined
+}
+
+/** A step for the payloads of waiting messages, timers or jobs. */
+export interface OfPayload extends Step {
+  readonly _tag: "OfPayload"
+}
+
+/** The option of a step that takes back an earlier one. A value for which that one has failed skips both. */
+export interface Reversal {
+  /** The name of the earlier step. Default: one whose `from` and `to` differ, and are this step's `to` and `from`. */
+  readonly reverses?: string
 }
 
 /**
@@ -47,8 +64,10 @@ type Any = Schema.Codec<unknown, unknown>
  */
 export const rows = <From extends Any, To extends Any, const New extends To["Type"]>(
   name: string,
-  { convert, from, table, to }: Conversion<From, To, New> & { readonly table: "state" | `state.${string}` },
-): Migration => ({ name, table: String(table), from, to, convert })
+  { convert, from, reverses, table, to }: Conversion<From, To, New> & Reversal & {
+    readonly table: "state" | `state.${string}`
+  },
+): Migration => ({ name, table: String(table), from, to, convert, ...reverses !== undefined && { reverses } })
 
 /**
  * Converts the state in one step. It can rename or drop a table without reading its rows.
@@ -67,3 +86,27 @@ export const state = <From extends Any, To extends Any, const New extends To["Ty
   name: string,
   { convert, from, to }: Conversion<From, To, New>,
 ): Migration => ({ name, table: undefined, from, to, convert })
+
+/**
+ * Converts the payload of each message, timer or job that an earlier version has made, when its turn comes. List such steps in
+ * the annotation `Actor.Migrations` of a procedure, or in the option `migrations` of a job.
+ *
+ * @example
+ * ```ts
+ * import { Actor, Migration } from "@synod/synod"
+ * import { Schema } from "effect"
+ * import { Rpc } from "effect/rpc"
+ *
+ * const toCents = Migration.payload("cents", {
+ *   from: Schema.Struct({ euros: Schema.Finite }),
+ *   to: Schema.Struct({ cents: Schema.Int }),
+ *   convert: ({ euros }) => ({ cents: Math.round(100 * euros) }),
+ * })
+ *
+ * const Charge = Rpc.make("Charge", { payload: { cents: Schema.Int } }).annotate(Actor.Migrations, [toCents])
+ * ```
+ */
+export const payload = <From extends Any, To extends Any, const New extends To["Type"]>(
+  name: string,
+  { convert, from, reverses, to }: Conversion<From, To, New> & Reversal,
+): OfPayload => ({ _tag: "OfPayload", name, from, to, convert, reverses })

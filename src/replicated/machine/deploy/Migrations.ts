@@ -17,6 +17,7 @@ import type { Obstacle } from "../Obstacle.ts"
 import { diff } from "../stored/Patch.ts"
 import { fieldOf, isFields, isRows, pathTo, rowsWithin, withPart } from "../stored/Stored.ts"
 import type { Migration } from "./Migration.ts"
+import { problemWithReversal, reverses } from "./reversals.ts"
 
 type Convert = (stored: Stored) => Stored
 
@@ -94,6 +95,9 @@ const problemWith = (all: ReadonlyArray<Migration>): string | undefined => {
       return `its migration number ${at + 1} has no name; make it with Migration.rows or Migration.state`
     }
     const { convert, from, name, table, to }: Migration = one
+    if (Predicate.isTagged(one, "OfPayload")) {
+      return `its migration "${name}" converts payloads; list it with its procedure (Actor.Migrations) or in Job.make`
+    }
     if (all.findIndex((other) => other.name === name) < at) {
       return `two migrations are named "${name}"; rename the new one`
     }
@@ -103,6 +107,8 @@ const problemWith = (all: ReadonlyArray<Migration>): string | undefined => {
     if (table !== undefined && table.split(".")[0] !== "state") {
       return `its migration "${name}" names the table "${table}"; write its place, as in "state" or "state.users"`
     }
+    const problem = problemWithReversal(one, all.slice(0, at).filter((other) => other.table === table))
+    if (problem !== undefined) return problem
   }
   return undefined
 }
@@ -116,6 +122,7 @@ export class Migrations {
   private readonly placesAt: (step: Migration) => ReadonlyArray<string>
   private readonly context: Context = {
     migrate: this.convertRow.bind(this),
+    reverses: this.reverses.bind(this),
     changedBy: this.changedBy.bind(this),
     onIncomplete: () => {},
     isMigration: true,
@@ -177,9 +184,16 @@ export class Migrations {
     }
   }
 
+  /** Whether one step takes back another. */
+  reverses(laterName: string, earlierName: string): boolean {
+    const later = this.named(laterName)
+    const earlier = this.named(earlierName)
+    return later !== undefined && earlier !== undefined && reverses(later, earlier)
+  }
+
   /** The fields that a step reads or writes. */
   changedBy(name: string): FieldNames {
-    const step = this.all.find((one) => one.name === name)
+    const step = this.named(name)
     const [from, to] = step === undefined ? [] : [fieldsOf(step.from.ast), fieldsOf(step.to.ast)]
     return from && to && [...from, ...to].map((field) => String(field.name))
   }
@@ -209,6 +223,10 @@ export class Migrations {
     const [context, missed] = [{ ...this.context, onLoad }, new Set<string>()]
     const first = Result.try(() => converterOf(step, { ...context, onIncomplete: (why) => missed.add(why) })(stored))
     return missed.size === 0 ? Result.getOrThrow(first) : converterOf(step, { ...context, buildsIndexes: true })(stored)
+  }
+
+  private named(name: string): Migration | undefined {
+    return this.all.find((one) => one.name === name)
   }
 
   private converter(name: string): Convert {

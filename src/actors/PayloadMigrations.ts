@@ -1,0 +1,134 @@
+/**
+ * The migrations of the payloads that wait for one procedure or job.
+ *
+ * An entry notes how many steps there were when it was made, and passes the later ones when it is read. So nothing stored
+ * changes, and it does not matter in which outbox, channel or backup the entry has waited.
+ *
+ * @module
+ */
+import { Cause, Context, Exit, Predicate, Record, Schema } from "effect"
+import { memoize } from "effect/Function"
+import type * as Rpc from "effect/rpc/Rpc"
+import { messageOf } from "../internal/messageOf.ts"
+import * as Shape from "../replicated/machine/callers/Shape.ts"
+import type { OfPayload } from "../replicated/machine/deploy/Migration.ts"
+import { passThrough, problemWithReversal, reverses } from "../replicated/machine/deploy/reversals.ts"
+import * as Exact from "../replicated/machine/Exact.ts"
+import * as SchemaCodec from "../runtime/SchemaCodec.ts"
+
+/** Annotates a procedure of an actor with the steps that convert its waiting messages and timers, the oldest first. */
+export const Migrations: Context.Reference<ReadonlyArray<OfPayload>> = Context.Reference(
+  "@synod/synod/actors/Migrations",
+  { defaultValue: (): ReadonlyArray<OfPayload> => [] },
+)
+
+type Convert = (payload: Schema.Json) => Schema.Json
+
+const isFields = (json: Schema.Json | undefined): json is Schema.JsonObject => Predicate.isObject(json)
+
+/** The fields of a payload that a step names, and the others. */
+const divided = (payload: Schema.Json, shape: Shape.Shape): readonly [Schema.Json, Schema.JsonObject] => {
+  if (shape === null || !("fields" in shape) || !isFields(payload)) return [payload, {}]
+  const isNamed = (name: string) => Object.hasOwn(shape.fields, name)
+  return [Record.filter(payload, (_, name) => isNamed(name)), Record.filter(payload, (_, name) => !isNamed(name))]
+}
+
+const joined = (others: Schema.JsonObject, converted: Schema.Json): Schema.Json => {
+  const names = Object.keys(others)
+  if (names.length === 0) return converted
+  if (!isFields(converted)) throw new Error(`it would lose the fields ${names.join(", ")}; name them in "from"`)
+  const taken = names.find((name) => Object.hasOwn(converted, name))
+  if (taken !== undefined) throw new Error(`it would overwrite the field "${taken}"; name that in "from"`)
+  return { ...others, ...converted }
+}
+
+const converterOf = memoize(({ convert, from, name, to }: OfPayload): Convert => {
+  const reader = Exact.make(from)
+  const writer = SchemaCodec.make(to)
+  const shape = Shape.of(Schema.toCodecJson(from).ast)
+  return (payload) => {
+    try {
+      const [named, others] = divided(payload, shape)
+      const decoded = reader.decode(named)
+      if (Exit.isFailure(decoded)) throw Cause.squash(decoded.cause)
+      return joined(others, writer.encode(convert(decoded.value)))
+    } catch (cause) {
+      const cure = "correct it under the same name"
+      throw new Error(`its payload fails the migration "${name}" (${messageOf(cause)}); ${cure}`, { cause })
+    }
+  }
+})
+
+const within = (json: Schema.Json, [field, ...rest]: ReadonlyArray<string>, convert: Convert): Schema.Json => {
+  if (field === undefined) return convert(json)
+  if (!isFields(json)) throw new Error(`a stored payload lacks its field "${field}"`)
+  // JSON leaves out the payload of a procedure that has none.
+  return { ...json, [field]: within(json[field] ?? null, rest, convert) }
+}
+
+const problemWith = (steps: ReadonlyArray<OfPayload>): string | undefined => {
+  if (!Array.isArray(steps)) return "its migrations are not an array"
+  for (const [at, step] of steps.entries()) {
+    if (step?._tag !== "OfPayload") return `its migration number ${at + 1} does not come from Migration.payload`
+    const { convert, from, name, to }: OfPayload = step
+    if (!Schema.isSchema(from) || !Schema.isSchema(to) || typeof convert !== "function") {
+      return `its migration "${name}" needs the Schemas "from" and "to", and the function "convert"`
+    }
+    const earlier = steps.slice(0, at)
+    if (earlier.some((other) => other.name === name)) return `two migrations are named "${name}"; rename the new one`
+    const problem = problemWithReversal(step, earlier)
+    if (problem !== undefined) return problem
+  }
+  return undefined
+}
+
+/** Throws if these are no steps for a payload. `owner` is their procedure or job, in words. */
+export const check = (owner: string, steps: ReadonlyArray<OfPayload>): void => {
+  const problem = problemWith(steps)
+  if (problem !== undefined) throw new TypeError(`${owner}: ${problem}`)
+}
+
+/** A payload as it waits. `version` counts the steps that its sender knew. */
+export interface Waiting {
+  readonly payload: string
+  readonly version?: number | undefined
+}
+
+/** The steps for a payload, and the fields that lead to it in the JSON of an entry. */
+export class PayloadMigrations {
+  private readonly steps: ReadonlyArray<OfPayload>
+  private readonly path: ReadonlyArray<string>
+
+  constructor(steps: ReadonlyArray<OfPayload>, path: ReadonlyArray<string> = []) {
+    this.steps = steps
+    this.path = path
+  }
+
+  /** What a new entry notes. */
+  get stamp(): { readonly version?: number } {
+    return this.steps.length === 0 ? {} : { version: this.steps.length }
+  }
+
+  /** The steps for the results of this job. Each comes with the job's payload. */
+  get ofResults(): PayloadMigrations {
+    return new PayloadMigrations(this.steps, ["payload", "payload"])
+  }
+
+  /** The JSON of a payload in this version's form. Throws if a step fails, or if a later version has made it. */
+  read({ payload, version = 0 }: Waiting): Schema.Json {
+    const { path, steps } = this
+    if (version === steps.length) return JSON.parse(payload)
+    if (version > steps.length) {
+      throw new Error(
+        "its payload has had a migration that this version lacks; deploy a version that lists it, or one that also reverses it",
+      )
+    }
+    const apply = (step: OfPayload, json: Schema.Json) => converterOf(step)(json)
+    return within(JSON.parse(payload), path, (json) => passThrough(steps.slice(version), json, apply, reverses))
+  }
+}
+
+/** The steps of the messages for a procedure. */
+export const migrationsOf: (rpc: Rpc.Any) => PayloadMigrations = memoize((rpc: Rpc.Any) =>
+  new PayloadMigrations(Context.get(rpc.annotations, Migrations), ["payload"])
+)

@@ -1,0 +1,101 @@
+/** Several migrations in one deploy, and the way back from one that has refused a row. */
+import { expect, it } from "@effect/vitest"
+import { Duration, Effect, References, Schema } from "effect"
+import { Rpc, RpcGroup } from "effect/rpc"
+import { Actor, Migration, ReadOnly, Table } from "@synod/synod"
+import { busyFor, TestCluster } from "@synod/synod/testing"
+import { defectOf } from "./fixture.ts"
+
+const rpcs = RpcGroup.make(
+  Rpc.make("Fill", { payload: { counts: Schema.Array(Schema.String) } }),
+  Rpc.make("Get", { payload: { id: Schema.Int }, success: Schema.Unknown }).annotate(ReadOnly, true),
+)
+const Shop = Actor.make("Shop" as string, { rpcs })
+const Kiosk = Actor.make("Kiosk" as string, { rpcs })
+
+const Text = Schema.Struct({ count: Schema.String })
+const Whole = Schema.Struct({ count: Schema.Int })
+
+const version = (
+  type: typeof Shop,
+  { fields }: typeof Text | typeof Whole,
+  ...migrations: Array<Migration.Migration>
+) =>
+  Actor.implement(type, {
+    tables: { orders: Table.schema(Schema.Struct({ id: Schema.Int, count: fields.count }), { key: "id" }) },
+    migrations,
+    handlers: {
+      Fill: ({ counts }, self) =>
+        Effect.forEach(counts, (count, id) => self.orders.set({ id, count }), { discard: true }),
+      Get: ({ id }, self) =>
+        Effect.map(Effect.orDie(Effect.flatMap(self.orders.get(id), Effect.fromOption)), (row) => row.count),
+    },
+  })
+
+const table = "state.orders"
+
+const toNumbers = (onRow = () => {}) =>
+  Migration.rows("numbers", {
+    table,
+    from: Text,
+    to: Whole,
+    convert: ({ count }) => (onRow(), { count: Number(count) }),
+  })
+
+const ofTexts = (name: string, convert: (count: string) => string, more = {}) =>
+  Migration.rows(name, { table, from: Text, to: Text, convert: ({ count }) => ({ count: convert(count) }), ...more })
+
+const doubled = ofTexts("doubled", (count) => `${2n * BigInt(count)}`)
+
+const onCluster = <A, E, R>(test: Effect.Effect<A, E, R>) =>
+  test.pipe(
+    Effect.provide(TestCluster.layer({ services: [version(Kiosk, Text), version(Shop, Text)], timeLimits: true })),
+    Effect.provideService(References.CurrentLoggers, new Set()),
+  )
+
+const deploy = (...services: Array<ReturnType<typeof version>>) =>
+  Effect.andThen(TestCluster.use(({ deploy }) => deploy(services)), Effect.sleep("3 seconds"))
+
+const toTexts = Migration.rows("texts", {
+  table,
+  from: Whole,
+  to: Text,
+  convert: ({ count }) => ({ count: `${count}` }),
+})
+const half = (count: string) => `${BigInt(count) / 2n}`
+
+it.effect.each(
+  [
+    ["swaps its Schemas", Whole, toNumbers(), toTexts],
+    ["names it", Text, doubled, ofTexts("halved", half, { reverses: "doubled" })],
+  ] as const,
+)("a row that a step has refused is back after a step that %s", ([, Row, forth, back]) =>
+  Effect.gen(function* () {
+    const shop = (yield* Shop.client)()
+    yield* shop.Fill({ counts: ["3", "a dozen"] })
+    yield* deploy(version(Shop, Row, forth))
+    expect(yield* defectOf(shop.Get({ id: 1 }))).toContain("fails the migration")
+    yield* deploy(version(Shop, Text, forth, back))
+    expect([yield* shop.Get({ id: 0 }), yield* shop.Get({ id: 1 })]).toEqual(["3", "a dozen"])
+  }).pipe(onCluster))
+
+it.effect("a refused row does not skip a later step that merely has the same Schemas", () =>
+  Effect.gen(function* () {
+    const shop = (yield* Shop.client)()
+    yield* shop.Fill({ counts: ["3", "a dozen"] })
+    yield* deploy(version(Shop, Text, doubled, ofTexts("with a unit", (count) => `${count} pieces`)))
+    expect(yield* shop.Get({ id: 0 })).toBe("6 pieces")
+    expect(yield* defectOf(shop.Get({ id: 1 }))).toContain('fails the migration "doubled"')
+  }).pipe(onCluster))
+
+it.effect("a type's migration begins while the rows of another are still being converted", () =>
+  Effect.gen(function* () {
+    const rows = 1000
+    yield* (yield* Kiosk.client)().Fill({ counts: Array(rows).fill("1") })
+    yield* (yield* Shop.client)().Fill({ counts: ["1"] })
+    const services = [version(Kiosk, Whole, toNumbers(() => busyFor(5))), version(Shop, Whole, toNumbers())]
+    yield* TestCluster.use(({ deploy }) => deploy(services))
+    const [took, count] = yield* Effect.timed((yield* Shop.client)().Get({ id: 0 }))
+    expect(count).toBe(1)
+    expect(Duration.toMillis(took)).toBeLessThan(5 * rows)
+  }).pipe(onCluster))
