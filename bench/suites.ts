@@ -11,6 +11,7 @@ import { capacity } from "./suites/capacity.ts"
 import { clients } from "./suites/clients.ts"
 import { commitLatency } from "./suites/commit-latency.ts"
 import { core } from "./suites/core.ts"
+import { deploys } from "./suites/deploys.ts"
 import { disk } from "./suites/disk.ts"
 import { etcd } from "./suites/etcd.ts"
 import { failOverSuite } from "./suites/fail-over.ts"
@@ -49,6 +50,7 @@ export const suites: Suites = [
   growth,
   actors,
   neighbours,
+  deploys,
   partitions,
   liveQueries,
   failOverSuite,

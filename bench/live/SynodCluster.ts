@@ -26,6 +26,7 @@ export interface Place extends Site {
     member: NodeId,
     disk: "new" | "existing",
     ownSettings?: Options["settings"],
+    ownProgram?: Options["program"],
   ) => Effect.Effect<Process, ProcessFailed, Spawner | Scope.Scope>
 }
 
@@ -78,7 +79,7 @@ export const place: (
         args: ["run", "--quiet", "-A", client, ...urls],
         ...keys && { env: { SYNOD_KEYS: keys } },
       }),
-      serve: (member, disk, ownSettings) => {
+      serve: (member, disk, ownSettings, ownProgram = program) => {
         const given = {
           ...settings,
           protocol: protocol.name,
@@ -93,7 +94,7 @@ export const place: (
         }
         return start({
           command: Deno.execPath(),
-          args: ["run", "--quiet", "-A", ...flags, ...program ?? programOf(roundTripMs)],
+          args: ["run", "--quiet", "-A", ...flags, ...ownProgram ?? programOf(roundTripMs)],
           env: {
             ...nodeVariables(),
             ...Object.fromEntries(Object.entries(given).map(([name, value]) => [variableOf(name), value])),

@@ -65,6 +65,7 @@ export const contents: Contents = {
   ],
   "actors": [{ title: "Calls to actors" }, { title: "Messages, timers and idle actors" }],
   "neighbours": [{ title: "A healthy actor beside a bad neighbour", hasNotes: true }],
+  "deploys": [{ title: "A rolling deploy with two migrations", hasNotes: true }],
   "partitions": [{ title: "Simulated partitions" }, { title: "Real partitions" }, { title: "A real split" }],
   "live-queries": [{ title: "From a post to its reader" }, { title: "Many readers" }],
   "fail-over": [

@@ -16,8 +16,9 @@ import { progress } from "../harness/Progress.ts"
 import type { Suite } from "../harness/Suite.ts"
 import { leader } from "../live/standing.ts"
 import { type Place, place } from "../live/SynodCluster.ts"
+import { pauseMs, type Wait } from "../live/waits.ts"
 import { type Case, casesAt } from "../neighbours/cases.ts"
-import { keepsBound, pauseMs, type Wait, waitsDuring } from "../neighbours/waits.ts"
+import { keepsBound, waitsDuring } from "../neighbours/waits.ts"
 
 /** The calls before this are not measured, since the code is still cold. */
 const warmUp = "3 seconds"

@@ -1,5 +1,6 @@
 import { describe, expect, it } from "@effect/vitest"
-import { keepsBound, type Wait } from "../../bench/neighbours/waits.ts"
+import type { Wait } from "../../bench/live/waits.ts"
+import { keepsBound } from "../../bench/neighbours/waits.ts"
 import { noToll } from "../../src/testing/builtin/neighbours/Neighbour.ts"
 
 const ofCaller = (...caller: ReadonlyArray<Wait>) => ({ failed: 0, caller, reader: [] })
