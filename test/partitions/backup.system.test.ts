@@ -91,7 +91,10 @@ scenario("a restore that does not fit is noticed, and later messages arrive once
     err: expect.stringContaining(`restored alone: ${loss}`),
   })
   expect((yield* Effect.flip(alone.purse(third).Balance())).message).toContain("run synod partitions resume")
-  expect((yield* resume([zero, alone], "--accept-loss")).out).toBe(`All 2 partitions serve. ${loss}`)
+  expect(yield* resume([zero, alone], "--accept-loss")).toMatchObject({
+    err: "",
+    out: `All 2 partitions serve. ${loss}`,
+  })
   yield* alone.purse(first).Pay({ to: third, amount: 10 })
   yield* alone.purse(fourth).Pay({ to: second, amount: 20 })
   yield* settle(alone)

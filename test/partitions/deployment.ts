@@ -3,7 +3,7 @@ import { Context, Effect, Exit, Layer, Redacted, References, Schedule, Schema, S
 import { Rpc, RpcGroup } from "effect/rpc"
 import { TestConsole } from "effect/testing"
 import { expect, it } from "vitest"
-import { Actor, ReadOnly, ReplicatedClient, WebSocketClient } from "@synod/synod"
+import { Actor, type Migration, ReadOnly, ReplicatedClient, WebSocketClient } from "@synod/synod"
 import { run } from "../../src/cli/command.ts"
 import { Extensions } from "../../src/cli/Extensions.ts"
 import type { Services } from "../../src/serve/services.ts"
@@ -24,8 +24,9 @@ export const contractWith = (homeOf = (key: string) => key, name = "Purse") =>
 
 export const Purse = contractWith()
 
-export const purses = (contract = Purse) =>
+export const purses = (contract = Purse, migrations: ReadonlyArray<Migration.Migration> = []) =>
   Actor.implement(contract, {
+    migrations,
     state: Schema.Struct({ balance: Schema.Int }),
     initial: { balance: 0 },
     handlers: {

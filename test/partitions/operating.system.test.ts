@@ -3,11 +3,11 @@ import process from "node:process"
 import { Effect, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { expect } from "vitest"
-import { Actor } from "@synod/synod"
+import { Actor, Migration } from "@synod/synod"
 import { TestCluster } from "@synod/synod/testing"
 import { awaitSplit, beginSplit, reportOf } from "../../src/services/partitions/operator.ts"
 import { temporaryDirectory } from "../cli/program.ts"
-import { restore, resume, scenario, start, startTwo, succeed, synod, until } from "./deployment.ts"
+import { Purse, purses, restore, resume, scenario, start, startTwo, succeed, synod, until } from "./deployment.ts"
 import { Account, accounts, at, first, fourth, inCluster, report, second } from "./fixture.ts"
 
 scenario("of two splits whose new nodes share a number, one is undone", function* () {
@@ -51,6 +51,70 @@ scenario("partitions that have all moved say how to find each other, and then do
   expect((yield* resume([zero, one])).code).toBe(0)
   expect(yield* zero.purse(fourth).Balance()).toBe(5)
 })
+
+scenario("a backup during a split that is stuck restores the partitions from before it", function* () {
+  const [[zero, one], set] = [yield* startTwo, `${temporaryDirectory()}/set`]
+  const spare = yield* start("two", { partition: 2, secret: "y".repeat(32) })
+  yield* Effect.forEach([first, second, fourth], (key) => zero.purse(key).Add({ amount: 5 }))
+  yield* beginSplit(zero.client.partitions!.home, spare.client)
+  yield* succeed("backup", set, ...zero.flags)
+  expect((yield* reportOf(zero.client.partitions!.home)).split).toMatchObject({ phase: "copying" })
+  yield* Effect.all([zero.stop, one.stop])
+  const copies = [yield* restore(set, 0), yield* restore(set, 1)] as const
+  expect((yield* resume(copies)).out).toBe("All 2 partitions serve")
+  expect(yield* Effect.forEach([first, second, fourth], (key) => copies[1].purse(key).Balance())).toEqual([5, 5, 5])
+})
+
+scenario("restored partitions resume under a program with a newer migration", function* () {
+  const [[zero], set] = [yield* startTwo, `${temporaryDirectory()}/set`]
+  yield* zero.purse(first).Pay({ to: fourth, amount: 5 })
+  yield* succeed("backup", set, ...zero.flags)
+  const Row = Schema.Struct({ balance: Schema.Int })
+  const convert = ({ balance }: typeof Row.Type) => ({ balance: balance < 0 ? 100 * balance : balance })
+  const newer = [purses(Purse, [Migration.rows("debts", { table: "state.actors", from: Row, to: Row, convert })])]
+  const copies = [yield* restore(set, 0, newer), yield* restore(set, 1, newer)] as const
+  expect((yield* resume(copies)).out).toBe("All 2 partitions serve")
+  expect(yield* copies[1].purse(first).Balance()).toBe(-500)
+  expect(yield* until(copies[0].purse(fourth).Balance(), (balance) => balance !== 0)).toBe(5)
+})
+
+const roomsBy = (partitionKey: "team" | "name") => {
+  const key = Schema.Struct({ team: Schema.String, name: Schema.String })
+  const Room = Actor.make("Room", { key, partitionKey, rpcs: RpcGroup.make(Rpc.make("Join", { success: Schema.Int })) })
+  const server = Actor.implement(Room, {
+    state: Schema.Int,
+    initial: 0,
+    handlers: { Join: (_, room) => room.update((n) => n + 1) },
+  })
+  return {
+    join: (team: string, name: string) => Effect.flatMap(Room.client, (room) => room({ team, name }).Join()),
+    deployTo: (number: number) =>
+      Effect.andThen(
+        at(number, TestCluster.use(({ deploy }) => deploy([accounts(), server]))),
+        Effect.sleep("3 seconds"),
+      ),
+  }
+}
+
+inCluster("the partitionKey of a canary that has stored nothing binds nobody", function* () {
+  const fixed = roomsBy("team")
+  yield* roomsBy("name").deployTo(1)
+  yield* Effect.forEach([0, 1], fixed.deployTo)
+  expect([yield* fixed.join(first, "hall"), yield* fixed.join(fourth, "hall")]).toEqual([1, 1])
+  yield* TestCluster.split
+}, { partitions: 2 })
+
+inCluster("a partition without such actors takes no other partitionKey while another has some", function* () {
+  const [earlier, later] = [roomsBy("team"), roomsBy("name")]
+  yield* Effect.forEach([0, 1], earlier.deployTo)
+  yield* earlier.join(first, fourth)
+  yield* later.deployTo(1)
+  expect((yield* Effect.flip(at(1, later.join(first, fourth)))).message).toContain(
+    "go back to the earlier partitionKey",
+  )
+  yield* earlier.deployTo(1)
+  expect([yield* earlier.join(first, fourth), yield* earlier.join(fourth, "hall")]).toEqual([2, 1])
+}, { partitions: 2 })
 
 const Trial = Actor.make("Trial", { key: Schema.String, rpcs: RpcGroup.make(Rpc.make("Begin"), Rpc.make("End")) })
 const trials = Actor.implement(Trial, {

@@ -23,13 +23,22 @@ type Download<A, R> = (source: Source, options: DownloadOptions, partition: Part
 const naming = ({ number }: Partition) =>
   Effect.mapError(({ message }: Error) => new NoBackup({ problem: `partition ${number}: ${message}` }))
 
-/** Holds a partition, at most until the scope closes. Returns its release, which fails if the hold has lapsed. */
+const tooOld = ({ number }: Partition): string =>
+  `Partition ${number} runs an older Synod, so its plain calls go on while the downloads begin. A job may count as done in the ` +
+  "backup although its call to another partition is missing. Upgrade its nodes"
+
+/** Holds a partition, at most until the scope closes. Its seal and its release fail if the hold has lapsed. */
 const hold = Effect.fnUntraced(function* (partition: Partition, backup: string, forMs: number) {
-  const { Hold, Release } = yield* atPartition(partition, Partitions.client)
+  const { Hold, Release, Seal } = yield* atPartition(partition, Partitions.client)
   // A hold that cannot be released ends by itself.
   const epoch = yield* Effect.acquireRelease(Hold({ backup, forMs }), (epoch) => Effect.ignore(Release({ epoch })))
-  const lapsed = () => new Error(`the downloads did not all begin within ${forMs} ms`)
-  return naming(partition)(Effect.filterOrFail(Release({ epoch }), (hasLasted) => hasLasted, lapsed))
+  const lapsed = () => new Error("the downloads did not all begin in time")
+  const checked = <R>(step: Effect.Effect<boolean, Error, R>) =>
+    naming(partition)(Effect.filterOrFail(step, (hasLasted) => hasLasted, lapsed))
+  const withoutSeal = () => Effect.as(printError(tooOld(partition)), true)
+  // All writes wait for a seal, so it lapses sooner.
+  const seal = Effect.catchTag(Seal({ epoch, forMs: forMs / 2 }), "Rejected", withoutSeal)
+  return { seal: checked(seal), release: checked(Release({ epoch })) }
 }, (effect, partition) => naming(partition)(effect))
 
 /** A transaction that needs another call would outwait the hold. So its home aborts it, and its client tries again. */
@@ -52,11 +61,13 @@ const attempt = Effect.fnUntraced(function* <A, R>(access: ClusterAccess, downlo
   }, (effect, partition) => naming(partition)(effect))
   const [partitions, backup] = [yield* allPartitions, crypto.randomUUID()]
   const downloads = yield* Effect.forEach(partitions, prepare, together)
-  const releases = yield* Effect.forEach(partitions, (partition) => hold(partition, backup, forMs), together)
+  const holds = yield* Effect.forEach(partitions, (partition) => hold(partition, backup, forMs), together)
   const { length } = yield* each(() => awaitTransactions(forMs))
   if (length !== partitions.length) return yield* new NoBackup({ problem: "a partition has just split" })
+  yield* Effect.forEach(holds, ({ seal }) => seal, together)
+  const releaseAll = Effect.forEach(holds, ({ release }) => release, together)
   // One that went on early could take a letter, which its sender would then drop before its own backup.
-  const release = Effect.andThen(Effect.forEach(downloads, ({ begun }) => begun.await), Effect.all(releases, together))
+  const release = Effect.andThen(Effect.forEach(downloads, ({ begun }) => begun.await), releaseAll)
   const [results] = yield* Effect.all([Effect.forEach(downloads, ({ run }) => run, together), release], together)
   return results
 }, Effect.scoped)

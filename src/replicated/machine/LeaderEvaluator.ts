@@ -81,7 +81,8 @@ export class LeaderEvaluator extends Evaluator {
     }
     this.active.find()
     const become = (service: ServiceInstance, state: StoredState) => this.commit([{ service, state, published: [] }])
-    this.upkeep = new Upkeep(this.services.values(), this.transactions, become, this.surroundings)
+    const isSuspended = ({ service }: ServiceInstance) => this.followed?.suspendsUpkeep(service) === true
+    this.upkeep = new Upkeep(this.services.values(), this.transactions, become, isSuspended, this.surroundings)
     this.followOwnership()
   }
 

@@ -7,7 +7,7 @@ import { Effect, Queue, Result, type Scope, Stream } from "effect"
 import { violated } from "../../internal/invariant.ts"
 import type { Range } from "../../model/Partition.ts"
 import type { Obstacle } from "../machine/Obstacle.ts"
-import { misplacementOf } from "../machine/partitions/fit.ts"
+import { mayReplace, misplacementOf } from "../machine/partitions/fit.ts"
 import { type Ownership, starting } from "../machine/partitions/Ownership.ts"
 import { Transfer } from "../machine/partitions/Transfer.ts"
 import type { InstalledState } from "../machine/InstalledState.ts"
@@ -59,7 +59,21 @@ export class LocalPartition {
 
   /** Whether this program looks for all actors where they are. */
   get fitsProgram(): boolean {
-    return this.machine.services.values().every(({ service }) => !this.ownership.misfitOf(service)?.isLasting)
+    return this.machine.services.values()
+      .every(({ service }) => !this.ownership.misfitOf(service)?.isLasting || this.mayReplace(service.name))
+  }
+
+  /** Whether this program gives a type another partition key, and the partition has no rows of it. */
+  mayReplace(name: string): boolean {
+    const { records, services } = this.machine
+    const service = services.get(name)?.service
+    return service !== undefined && mayReplace(service, this.ownership.state.samples, records.get(name)?.data.stored)
+  }
+
+  /** Whether this program's partition key of a type fits the samples of a partition. */
+  fits(name: string, samples: Samples): boolean {
+    const service = this.machine.services.get(name)?.service
+    return service !== undefined && misplacementOf(service, samples) === undefined
   }
 
   /** Why this program's actors cannot spread over partitions, if so. */

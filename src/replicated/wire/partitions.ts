@@ -44,6 +44,8 @@ export const Samples = Schema.Array(
     accepted: Schema.optional(Schema.Array(Schema.String)),
     /** A digest of the rows of other partitions that an operator has left here. */
     strays: Schema.optional(Schema.Int),
+    /** Set if it has replaced another key, and the other partitions have yet to be found to agree. */
+    isTentative: Schema.optional(Schema.Boolean),
   }),
 )
 export type Samples = typeof Samples.Type
@@ -94,10 +96,12 @@ export const State = Schema.Struct({
   /** `null` until it takes part in a split. Until then, the setting `partition` counts. */
   number: Schema.NullOr(Schema.Natural),
   samples: Samples,
-  /** Rises with each copy, freeze and hold, so a former leader cannot go on with its own. */
+  /** Rises with each copy and freeze, and with a hold outside a split, so a former leader cannot go on with its own. */
   epoch: Schema.Natural,
   /** The id of a backup of all partitions, while messages and transactions wait for it to begin. */
   heldFor: Schema.NullOr(Schema.String),
+  /** The number of the latest hold, and whether all writes wait for it. An earlier release names its holds by the epoch. */
+  hold: Schema.optionalKey(Schema.Struct({ number: Schema.Natural, isSealed: Schema.Boolean })),
   /** When a freeze or a hold ends by itself. */
   untilMs: Schema.NullOr(Schema.Finite),
   incoming: Schema.NullOr(Incoming),

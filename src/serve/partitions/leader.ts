@@ -22,6 +22,7 @@ import type { Settings } from "../settings/settings.ts"
 import { makeHandOver, preferredLeaders } from "./balance.ts"
 import { carry } from "./courier.ts"
 import { clientAt, type Duty, persist } from "./duty.ts"
+import { confirmKey, replaceKey } from "./keys.ts"
 import { copyAndCut, sweep } from "./split.ts"
 import { checkAtStart, credentialsOf } from "./startup.ts"
 
@@ -85,6 +86,13 @@ function* tasksOf(duty: Leading, { own: owned, restoreIndex, state }: Ownership)
       what: "register new actors",
       given: [],
       run: Effect.suspend(() => own.Register({ samples: local.sample() })),
+    }
+  }
+  for (const { isTentative, service } of samples) {
+    const what = `take this version's partitionKey of ${service}`
+    if (local.mayReplace(service)) yield { what, given: ["replace"], run: replaceKey(duty, service) }
+    else if (isTentative === true && local.fits(service, samples)) {
+      yield { what, given: [], run: confirmKey(duty, service) }
     }
   }
   yield { what: "announce its members", given: [self.version], run: trackMembers(duty, self) }

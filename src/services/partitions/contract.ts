@@ -32,6 +32,10 @@ export const Partitions = ReplicatedService.contract(Wire.service, {
     Rpc.make("Learn", { payload: { directory: Directory }, success: Directory }),
     // Takes the samples of new types of actors.
     Rpc.make("Register", { payload: { samples: Wire.Samples } }),
+    // A type without rows takes another partition key. It serves once the leader has read the samples of all others, and confirms.
+    Rpc.make("Replace", { payload: { sample: Wire.Samples.value } }),
+    Rpc.make("Samples", { success: Wire.Samples }).annotate(ReadOnly, true),
+    Rpc.make("Confirm", { payload: { service: Schema.String, fingerprint: Schema.String } }),
     // An operator lets another partition key serve, which places all actors as before.
     Rpc.make("Accept", { payload: { service: Schema.String, fingerprint: Schema.String, strays: Schema.Int } }),
     // An operator begins a split, or gives it up. Both are safe to repeat.
@@ -53,8 +57,9 @@ export const Partitions = ReplicatedService.contract(Wire.service, {
       payload: { epoch, number: Schema.Natural, text: Schema.String, isLast: Schema.Boolean, nowMs: Schema.Finite },
       error,
     }),
-    // For a backup. `Release` answers whether the hold has lasted until then.
+    // For a backup. `Seal` and `Release` take the number that `Hold` has returned, and answer whether that hold has lasted.
     Rpc.make("Hold", { payload: { backup: Schema.String, forMs: Schema.Natural }, success: epoch, error }),
+    Rpc.make("Seal", { payload: { epoch, forMs: Schema.Natural }, success: Schema.Boolean }),
     Rpc.make("Release", { payload: { epoch }, success: Schema.Boolean }),
     Rpc.make("HeldFor", { success: Schema.NullOr(Schema.String) }).annotate(ReadOnly, true),
     // Lets a restored partition serve, once an operator has found all others.

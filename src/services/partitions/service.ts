@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Clock, Effect, Record } from "effect"
+import { Clock, Effect, Record, Struct } from "effect"
 import { merge, ownerOf, type Partition, rangeAt } from "../../model/Partition.ts"
 import * as ReplicatedService from "../../replicated/ReplicatedService.ts"
 import { type Samples, type Split, State, whyIdle } from "../../replicated/wire/partitions.ts"
@@ -40,10 +40,17 @@ const splitOf = (state: State, epoch: number, isCut: boolean): Effect.Effect<Spl
 /** Ends a freeze or a hold. */
 const released = ({ split, ...state }: State): State => ({
   ...state,
+  ...state.hold && { hold: { ...state.hold, isSealed: false } },
   heldFor: null,
   untilMs: null,
   split: split?.phase === "frozen" ? { ...split, phase: "copying" } : split,
 })
+
+/** Ends a freeze, but no hold. There are never both at once. */
+const thawed = (state: State): State => state.heldFor === null ? released(state) : state
+
+const isHeldAs = ({ epoch, heldFor, hold }: State, number: number): boolean =>
+  heldFor !== null && (hold === undefined ? epoch : hold.number) === number
 
 const withNew = (known: Samples, samples: Samples): Samples => [
   ...known,
@@ -60,15 +67,15 @@ const renewed = (known: Samples, samples: Samples): Samples =>
     known,
   )
 
-/** Why a partition can begin neither a split nor a hold now. */
-const whyBusy = ({ heldFor, split }: State, { partition }: Call): string | undefined => {
+/** Why a partition can begin no hold now. */
+const whyBusy = ({ heldFor }: State, { partition }: Call): string | undefined => {
   if (partition?.mode === "spare") return "it has no actors yet: name a partition that synod partitions lists"
   if (partition !== undefined && partition.mode !== "serving") return `it ${whyIdle[partition.mode]}`
-  if (split !== null) return `it is giving actors to partition ${split.target.number}: wait until that split has ended`
   return heldFor !== null ? "a backup is beginning: try again in a moment" : undefined
 }
 
-const problemWithTarget = ({ directory, from }: State, target: Partition): string | undefined => {
+const problemWithSplit = ({ directory, from, split }: State, target: Partition): string | undefined => {
+  if (split !== null) return `it is giving actors to partition ${split.target.number}: wait until that split has ended`
   const { to } = rangeAt(directory, from)
   if (to - from === 1) return "it has only one bucket, which cannot be split: its actors need more partition keys"
   if (target.from <= from || target.from >= to) return `it can be split only at a bucket from ${from + 1} to ${to - 1}`
@@ -116,6 +123,21 @@ export const PartitionsServer = ReplicatedService.implement(Partitions, {
       return [{ ...state, samples: withNew(state.samples, samples) }, undefined]
     },
 
+    *Replace(state, { sample }) {
+      const samples = state.samples.map((one) =>
+        one.service === sample.service ? { ...sample, isTentative: true } : one
+      )
+      return [{ ...state, samples }, undefined]
+    },
+
+    Samples: (state) => Effect.succeed([state, state.samples]),
+
+    *Confirm(state, { fingerprint, service }) {
+      const isMeant = (one: Samples[number]) => one.service === service && one.accepted?.includes(fingerprint) === true
+      const samples = state.samples.map((one) => isMeant(one) ? Struct.omit(one, ["isTentative"]) : one)
+      return [{ ...state, samples }, undefined]
+    },
+
     *Accept(state, { fingerprint, service, strays }) {
       const samples = state.samples.map((one) =>
         one.service === service ? { ...one, strays, accepted: [...new Set(one.accepted).add(fingerprint)] } : one
@@ -125,7 +147,7 @@ export const PartitionsServer = ReplicatedService.implement(Partitions, {
 
     *Split(state, { source, target }, call) {
       if ([state.split?.target, ...state.directory].some((known) => known?.id === target.id)) return [state, undefined]
-      const problem = whyBusy(state, call) ?? problemWithTarget(state, target)
+      const problem = whyBusy(state, call) ?? problemWithSplit(state, target)
       if (problem !== undefined) return yield* refuse(`partition ${source.number} cannot split, because ${problem}`)
       const split: Split = { target, to: rangeAt(state.directory, state.from).to, phase: "copying", progress: 0 }
       const { partition, restoreIndex = 0 } = call
@@ -137,18 +159,20 @@ export const PartitionsServer = ReplicatedService.implement(Partitions, {
       if (state.directory.some(({ id }) => id === target)) {
         return yield* refuse("the new partition already owns its actors, so the split can only finish")
       }
-      return [state.split?.target.id === target ? { ...released(state), split: null, problem } : state, undefined]
+      return [state.split?.target.id === target ? { ...thawed(state), split: null, problem } : state, undefined]
     },
 
     *Copy(state, { samples, target }, { partition }) {
       if ((yield* splitOf(state, state.epoch, false)).target.id !== target) return yield* refuse(overtaken)
       const epoch = state.epoch + 1
       // Before the first split, a partition key may still change.
-      return [{ ...released(state), epoch, samples: partition ? renewed(state.samples, samples) : samples }, epoch]
+      return [{ ...thawed(state), epoch, samples: partition ? renewed(state.samples, samples) : samples }, epoch]
     },
 
     *Freeze(state, { epoch, forMs }) {
       const split: Split = { ...yield* splitOf(state, epoch, false), phase: "frozen" }
+      // The cut will find no freeze, and the leader tries again.
+      if (state.heldFor !== null) return [{ ...state, epoch: epoch + 1 }, epoch + 1]
       return [{ ...state, split, epoch: epoch + 1, untilMs: (yield* Clock.currentTimeMillis) + forMs }, epoch + 1]
     },
 
@@ -195,13 +219,22 @@ export const PartitionsServer = ReplicatedService.implement(Partitions, {
     },
 
     *Hold(state, { backup, forMs }, call) {
-      const [problem, epoch] = [whyBusy(state, call), state.epoch + 1]
+      const problem = whyBusy(state, call)
       if (problem !== undefined) return yield* refuse(problem)
-      return [{ ...state, epoch, heldFor: backup, untilMs: (yield* Clock.currentTimeMillis) + forMs }, epoch]
+      const number = Math.max(state.epoch, state.hold?.number ?? 0) + 1
+      // A new epoch would make a split begin its copy again.
+      const epoch = state.split === null ? number : state.epoch
+      const untilMs = (yield* Clock.currentTimeMillis) + forMs
+      return [{ ...released(state), epoch, heldFor: backup, hold: { number, isSealed: false }, untilMs }, number]
     },
 
-    *Release(state, { epoch }) {
-      return state.heldFor !== null && state.epoch === epoch ? [released(state), true] : [state, false]
+    *Seal(state, { epoch: number, forMs }) {
+      if (!isHeldAs(state, number)) return [state, false]
+      return [{ ...state, hold: { number, isSealed: true }, untilMs: (yield* Clock.currentTimeMillis) + forMs }, true]
+    },
+
+    *Release(state, { epoch: number }) {
+      return isHeldAs(state, number) ? [released(state), true] : [state, false]
     },
 
     HeldFor: (state) => Effect.succeed([state, state.heldFor]),

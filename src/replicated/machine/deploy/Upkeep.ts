@@ -181,18 +181,21 @@ export class Upkeep {
   /** What a state becomes when its migrations begin. It is kept while the rows of transactions take several slices. */
   private readonly migrated = new WeakMap<StoredState, StoredState>()
   private readonly become: (service: ServiceInstance, state: StoredState) => void
+  private readonly isSuspended: (service: ServiceInstance) => boolean
   private readonly resources: Resources
 
   constructor(
     services: Iterable<ServiceInstance>,
     transactions: Transactions,
     become: Upkeep["become"],
+    isSuspended: Upkeep["isSuspended"],
     resources: Resources,
   ) {
     this.backfills = new Map(Array.from(services, (service) => [service, new Backfill(resources)]))
     this.open = new Map(this.backfills)
     this.transactions = new OpenTransactions(transactions)
     this.become = become
+    this.isSuspended = isSuspended
     this.resources = resources
     if (transactions.open.size > 0) this.review(this.backfills.keys())
   }
@@ -236,7 +239,7 @@ export class Upkeep {
 
   private nextMigration(isCommon: IsCommon): Task | undefined {
     for (const service of this.open.keys()) {
-      if (service.dueWork.isSuspended || !awaitsMigration(service)) continue
+      if (this.isSuspended(service) || !awaitsMigration(service)) continue
       const { pending } = storedStateOf(service)
       const { name } = service.service
       if (!pending.every((migration) => isCommon(name, migration.name))) continue
@@ -251,7 +254,7 @@ export class Upkeep {
 
   private nextSlice(): Task | undefined {
     for (const [service, backfill] of this.open) {
-      if (service.dueWork.isSuspended || awaitsMigration(service)) continue
+      if (this.isSuspended(service) || awaitsMigration(service)) continue
       const state = storedStateOf(service)
       if (!backfill.concerns(state)) this.open.delete(service)
       else if (backfill.canAdvance(state) && !this.transactions.holdUpBackfill(service.service.name)) {

@@ -9,7 +9,7 @@ import * as Wire from "../../wire/partitions.ts"
 import type { Obstacle } from "../Obstacle.ts"
 import type { Compiled, Procedure } from "../Procedure.ts"
 import type { OwnPartition } from "../Service.ts"
-import { mayBeDoubled, misplacementOf } from "./fit.ts"
+import { mayBeDoubled, misplacementOf, sampleOf } from "./fit.ts"
 
 /** A call, a query or a watch. */
 export interface Asked {
@@ -24,6 +24,18 @@ const pause = (why: string): Obstacle => ({ why, isLasting: false, isPause: true
 const frozen = pause("its actor is moving to another partition")
 const held = pause("the partitions are taking a backup")
 const unsampled = pause("this partition is registering a new type of actor")
+
+/** What keeps a type whose partition key fits from serving. */
+const waitOf = (service: Compiled, samples: Wire.Samples): Obstacle | undefined => {
+  if (service.placement === undefined) return undefined
+  const sample = sampleOf(service, samples)
+  if (sample === undefined) return unsampled
+  return sample.isTentative === true ? pause(unconfirmed(service)) : undefined
+}
+
+const unconfirmed = ({ name }: Compiled): string =>
+  `this version gives "${name}" another partitionKey. This partition has none of those actors, and serves them once all others ` +
+  "have the same key. If one of them has such actors, go back to the earlier partitionKey"
 
 /** A node serves only after its checks in `serve/partitions/startup.ts`. */
 export const starting: Obstacle = pause("this node has just started, and is asking the other partitions about itself")
@@ -62,23 +74,29 @@ export class Ownership {
     return this.own?.mode === "serving" && this.unchecked !== undefined
   }
 
-  /** Whether a service must do no work by itself: no due rows, no migrations. */
+  /** Whether a service must run no due rows. */
   suspends(service: Compiled): boolean {
     if (service.placement === undefined) return false
     if (this.state.split?.phase === "frozen" || this.isChecking) return true
     return this.own !== undefined && (this.own.mode !== "serving" || this.misfitOf(service) !== undefined)
   }
 
+  /** Whether the migrations of a service must wait. A restored partition needs them, since `resume` reads its channels. */
+  suspendsUpkeep(service: Compiled): boolean {
+    return this.own?.mode === "restored" ? this.misfitOf(service)?.isLasting === true : this.suspends(service)
+  }
+
   /** Why a request cannot run here now; `undefined` if it can. A watch has no procedure. */
   obstacleTo(service: Compiled, procedure: Procedure | undefined, asked: Asked): Obstacle | undefined {
-    const { own, state: { heldFor, split } } = this
+    const { own, state: { heldFor, hold, split } } = this
     if (own === undefined && split?.phase !== "frozen") return undefined
     if (service.name === Wire.service) return asked.procedure === "Receive" ? this.unchecked : undefined
     const bucket = asked.payload === undefined ? undefined : procedure?.bucketOf?.(asked.payload)
     const refusal = own && this.refusalOf(own, service, bucket, asked)
     if (refusal !== undefined) return refusal
     const takesLocks = asked.transaction !== undefined
-    if (heldFor !== null && (takesLocks || asked.procedure === Wire.acceptLetters)) return held
+    const isSealedOut = hold?.isSealed === true && own?.mode === "serving" && procedure?.isReadOnly === false
+    if (heldFor !== null && (takesLocks || isSealedOut || asked.procedure === Wire.acceptLetters)) return held
     // Until the cut, nobody else writes to the frozen buckets. So plain reads go on.
     if (split?.phase !== "frozen" || service.placement === undefined) return undefined
     if (procedure?.isReadOnly !== false && !takesLocks) return undefined
@@ -90,8 +108,7 @@ export class Ownership {
     const { misfits, own, state: { samples } } = this
     if (own === undefined || misfits.has(service)) return misfits.get(service)
     const why = misplacementOf(service, samples)?.why
-    const isNew = service.placement !== undefined && samples.every((sampled) => sampled.service !== service.name)
-    const misfit = why !== undefined ? { why, isLasting: true } : isNew ? unsampled : undefined
+    const misfit = why === undefined ? waitOf(service, samples) : { why, isLasting: true }
     misfits.set(service, misfit)
     return misfit
   }
@@ -100,7 +117,7 @@ export class Ownership {
     if (this.own?.mode === "replaced") return [`this partition ${Wire.whyIdle.replaced}`]
     return services.flatMap((service) => {
       const misfit = this.misfitOf(service)
-      if (misfit?.isLasting === true) return [misfit.why]
+      if (misfit !== undefined && misfit !== unsampled) return [misfit.why]
       return this.own !== undefined && mayBeDoubled(service, this.state.samples) ? [doubled(service)] : []
     })
   }

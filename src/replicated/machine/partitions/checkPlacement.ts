@@ -11,7 +11,7 @@ import type { Compiled } from "../Procedure.ts"
 import { tablesIn } from "../rows/StoredTables.ts"
 import { costOfRow, type Work } from "../snapshot/Work.ts"
 import type { StateMachine } from "../StateMachine.ts"
-import { mayBeDoubled, misplacementOf, sampleOf } from "./fit.ts"
+import { mayBeDoubled, mayReplace, misplacementOf, sampleOf } from "./fit.ts"
 import type { Placement } from "./Placement.ts"
 
 /** How a version of a service fits the data of one partition. */
@@ -67,6 +67,7 @@ export function* checkPlacement(machine: StateMachine, service: Compiled): Work<
   const { name, placement } = service
   if (ownership?.own === undefined) return { strays: [] }
   const { own, state: { samples } } = ownership
+  if (mayReplace(service, samples, records.get(name)?.data.stored)) return { strays: [] }
   const misplacement = misplacementOf(service, samples)
   if (placement === undefined || (misplacement !== undefined && misplacement.isAcceptable !== true)) {
     return { problem: misplacement?.why, strays: [] }

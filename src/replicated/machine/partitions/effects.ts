@@ -10,7 +10,7 @@ import { storedStateOf } from "../deploy/Upkeep.ts"
 import type { MachineState } from "../MachineState.ts"
 import type { ServiceInstance } from "../ServiceInstance.ts"
 import type { Data, StoredState } from "../StoredState.ts"
-import { misplacementOf } from "./fit.ts"
+import { hasRows, misplacementOf } from "./fit.ts"
 import { applyTo, type Page, parse } from "./Page.ts"
 
 interface Effects {
@@ -22,6 +22,7 @@ const none: Effects = { states: new Map(), remembered: [] }
 
 const hasText = Schema.is(Schema.Struct({ text: Schema.String, isLast: Schema.optionalKey(Schema.Boolean) }))
 const hasSamples = Schema.is(Wire.Joining)
+const hasSample = Schema.is(Schema.Struct({ sample: Wire.Samples.value }))
 
 const cure = "start the new nodes with the program of the others"
 
@@ -57,6 +58,9 @@ export const effectsOf = (
       misplacementOf(instanceOf(machine, service).service, payload.samples)
     )
     if (other) throw new Error(`the new nodes give "${other.service}" another partitionKey: ${cure}`)
+  }
+  if (procedure === "Replace" && hasSample(payload) && hasRows(records.get(payload.sample.service)?.data.stored)) {
+    throw new Error(`it has actors "${payload.sample.service}" by now`)
   }
   if (!hasText(payload)) return none
   if (procedure === "Sweep") return ofPage(machine, parse(payload.text))

@@ -5,8 +5,10 @@
  */
 import { Result } from "effect"
 import { pickedBy } from "../../../internal/functionText.ts"
+import type { Stored } from "../../../model/table/Rows.ts"
 import type { Samples } from "../../wire/partitions.ts"
 import type { Compiled } from "../Procedure.ts"
+import { tablesWithin } from "../stored/moves.ts"
 import { fingerprintOfFields, type Identity } from "./Placement.ts"
 
 type Placed = Pick<Compiled, "name" | "placement">
@@ -21,6 +23,14 @@ export interface Misplacement {
 
 export const sampleOf = ({ name }: Placed, samples: Samples): Sample | undefined =>
   samples.find(({ service }) => service === name)
+
+/** Whether a partition has rows of a service. Without any, its partition key binds nothing there. */
+export const hasRows = (stored: Stored | undefined): boolean => tablesWithin(stored).some(({ rows }) => rows.size > 0)
+
+/** Whether a version's partition key may take the place of the one that a partition has noted. */
+export const mayReplace = (service: Placed, samples: Samples, stored: Stored | undefined): boolean =>
+  service.placement !== undefined && misplacementOf(service, samples) !== undefined &&
+  misplacementOf(service, []) === undefined && !hasRows(stored)
 
 const isKnown = ({ exact, fingerprint }: Identity, sample: Sample): boolean => {
   if (sample.fingerprint === fingerprint || sample.accepted?.includes(exact) === true) return true

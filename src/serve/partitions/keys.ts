@@ -1,0 +1,34 @@
+/**
+ * Gives a type of actor another partition key, in a partition that has none of its rows. So a version that was tried and taken
+ * back binds nobody.
+ *
+ * The partition notes the new key first, and only then reads those of the others. Of two that take different keys at once, at
+ * least one therefore sees the other's, and waits.
+ *
+ * @module
+ */
+import { Effect } from "effect"
+import { violated } from "../../internal/invariant.ts"
+import type { Samples } from "../../replicated/wire/partitions.ts"
+import { PartitionRefused, Partitions } from "../../services/partitions/contract.ts"
+import { clientAt, type Duty } from "./duty.ts"
+
+const ownSample = ({ local }: Duty, name: string): Samples[number] =>
+  local.sample().find(({ service }) => service === name) ?? violated(`this program cannot place "${name}"`)
+
+/** Notes this program's key. The type does not serve yet. */
+export const replaceKey = (duty: Duty, name: string): Effect.Effect<void, Error> =>
+  Effect.suspend(() => duty.own.Replace({ sample: ownSample(duty, name) }))
+
+/** Lets the type serve. Fails while another partition has another key, or does not answer. */
+export const confirmKey = Effect.fnUntraced(function* (duty: Duty, name: string) {
+  const { directory, from, samples } = duty.local.ownership.state
+  const noted = samples.find(({ service }) => service === name)
+  const fingerprint = noted?.accepted?.[0] ?? violated(`the key of "${name}" has no fingerprint`)
+  for (const other of directory.filter((other) => other.from !== from)) {
+    const { Samples } = yield* clientAt(duty, other, Partitions.client)
+    if (duty.local.fits(name, yield* Samples())) continue
+    return yield* new PartitionRefused({ problem: `partition ${other.number} has another one` })
+  }
+  yield* duty.own.Confirm({ service: name, fingerprint })
+})
