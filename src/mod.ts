@@ -35,10 +35,10 @@ export * as ReplicatedService from "./replicated/ReplicatedService.ts"
 export * as Invariant from "./replicated/Invariant.ts"
 export * as Table from "./model/Table.ts"
 export type { TaggedErrorClass } from "./internal/TaggedError.ts"
-export { Internal, NeedsToken, NonTransactional, TimeLimit } from "./replicated/machine/annotations.ts"
+export { Internal, NeedsToken, NonTransactional, TimeLimit } from "./replicated/machine/service/annotations.ts"
 export { callerId } from "./replicated/machine/callers/callerId.ts"
 export * as Migration from "./replicated/machine/deploy/Migration.ts"
-export { ReadOnly } from "./replicated/machine/annotations.ts"
+export { ReadOnly } from "./replicated/machine/service/annotations.ts"
 
 // Calling services
 export { type Options as ClientOptions, ReplicatedClient } from "./replicated/client/ReplicatedClient.ts"

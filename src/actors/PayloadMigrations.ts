@@ -13,7 +13,7 @@ import { messageOf } from "../internal/messageOf.ts"
 import * as Shape from "../replicated/machine/callers/Shape.ts"
 import type { OfPayload } from "../replicated/machine/deploy/Migration.ts"
 import { passThrough, problemWithReversal, reverses } from "../replicated/machine/deploy/reversals.ts"
-import * as Exact from "../replicated/machine/Exact.ts"
+import * as Exact from "../replicated/machine/service/Exact.ts"
 import * as SchemaCodec from "../runtime/SchemaCodec.ts"
 
 /** Annotates a procedure of an actor with the steps that convert its waiting messages and timers, the oldest first. */

@@ -12,8 +12,8 @@ import { Cause, Context, Exit, Predicate, Record, Result, Schema, SchemaAST } fr
 import { memoize } from "effect/Function"
 import { messageOf } from "../internal/messageOf.ts"
 import { schemaForJson, schemaForValue, schemaOfService } from "../replicated/machine/callers/borrowed.ts"
-import { markedBy, markOf, type Values } from "../replicated/machine/Provided.ts"
-import type { ProvidedByKey } from "../replicated/machine/Service.ts"
+import { markedBy, markOf, type Values } from "../replicated/machine/callers/Provided.ts"
+import type { ProvidedByKey } from "../replicated/machine/service/Service.ts"
 import * as SchemaCodec from "../runtime/SchemaCodec.ts"
 
 type AnySchema = Schema.Codec<unknown, unknown>

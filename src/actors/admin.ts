@@ -8,7 +8,7 @@ import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Table from "../model/Table.ts"
 import { Cursor, Key } from "../model/table/Key.ts"
-import { NeedsToken, ReadOnly } from "../replicated/machine/annotations.ts"
+import { NeedsToken, ReadOnly } from "../replicated/machine/service/annotations.ts"
 import * as ReplicatedService from "../replicated/ReplicatedService.ts"
 import { Entry, EntryKey } from "./Outbox.ts"
 

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { Any } from "./machine/Service.ts"
+import type { Any } from "./machine/service/Service.ts"
 
 /** A rule that the states of some services must always keep. */
 export interface Invariant {

@@ -8,8 +8,8 @@ import type * as Rpc from "effect/rpc/Rpc"
 import { checkOptions } from "../internal/options.ts"
 import type { ReplicatedClient } from "./client/ReplicatedClient.ts"
 import * as TypedClient from "./client/TypedClient.ts"
-import * as Local from "./machine/Local.ts"
-import { programOf } from "./machine/programOf.ts"
+import * as Local from "./machine/service/Local.ts"
+import { programOf } from "./machine/service/programOf.ts"
 import type {
   Any,
   Body,
@@ -22,13 +22,13 @@ import type {
   SingletonRun,
   Using,
   WhenFull,
-} from "./machine/Service.ts"
+} from "./machine/service/Service.ts"
 
-export { ReadOnly } from "./machine/annotations.ts"
-export { inTurns } from "./machine/DueRows.ts"
-export { dispatch, type Local, reenter } from "./machine/Local.ts"
-export type * from "./machine/Service.ts"
-export { unavailable } from "./machine/Service.ts"
+export { ReadOnly } from "./machine/service/annotations.ts"
+export { inTurns } from "./machine/due/DueRows.ts"
+export { dispatch, type Local, reenter } from "./machine/service/Local.ts"
+export type * from "./machine/service/Service.ts"
+export { unavailable } from "./machine/service/Service.ts"
 
 /** Work that runs on one node at a time, as the option `singletons` of `main` describes it. */
 export interface Singletons {

@@ -11,7 +11,7 @@ import { askOnce, probe } from "../replicated/client/Discovery.ts"
 import { Unavailable } from "../replicated/client/errors.ts"
 import { expireAll } from "../replicated/client/PendingRequest.ts"
 import { Link } from "../replicated/client/Link.ts"
-import * as Catalogs from "../replicated/machine/catalog.ts"
+import * as Catalogs from "../replicated/machine/service/catalog.ts"
 import {
   type AskStatus,
   AwaitLeader,

@@ -10,7 +10,7 @@ import * as Outbox from "../../src/actors/Outbox.ts"
 import * as StoredCallers from "../../src/actors/StoredCallers.ts"
 import type { State } from "../../src/actors/Type.ts"
 import { withBorrowed } from "../../src/replicated/machine/callers/borrowed.ts"
-import { compile } from "../../src/replicated/machine/Procedure.ts"
+import { compile } from "../../src/replicated/machine/service/Procedure.ts"
 import { defectOf, hall, Inbox, inbox, inCluster, Room, room, script, textsOf } from "./fixture.ts"
 
 type User = { readonly name: string; readonly role?: string }

@@ -5,7 +5,7 @@ import { Rpc, RpcGroup } from "effect/rpc"
 import { Actor, Internal, ReadOnly, type ReplicatedClient, type ReplicatedService, Table } from "@synod/synod"
 import { TestCluster } from "@synod/synod/testing"
 import * as Admin from "../../src/actors/admin.ts"
-import { programOf } from "../../src/replicated/machine/programOf.ts"
+import { programOf } from "../../src/replicated/machine/service/programOf.ts"
 
 export class Refused extends Schema.TaggedError<Refused>()("Refused", {}) {}
 

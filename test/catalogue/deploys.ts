@@ -1,6 +1,6 @@
 /** Bugs on the way from a call to its write set, for the days of deploys to find. */
 import { Effect, Schema } from "effect"
-import type { Part } from "../../src/replicated/machine/Chain.ts"
+import type { Part } from "../../src/replicated/machine/log/Chain.ts"
 import type { LeaderEvaluator, Policy } from "../../src/replicated/machine/LeaderEvaluator.ts"
 import { StateMachine } from "../../src/replicated/machine/StateMachine.ts"
 import { deploys, type Subject } from "../../src/testing/campaign/mod.ts"

@@ -1,7 +1,7 @@
 /** Logs that mislead the services on them. */
 import { Effect, type Schema } from "effect"
 import type { ReplicatedLogService } from "../../src/protocols/ReplicatedLog.ts"
-import { toCommands, toPart, toWriteSet } from "../../src/replicated/machine/Chain.ts"
+import { toCommands, toPart, toWriteSet } from "../../src/replicated/machine/log/Chain.ts"
 import * as Image from "../../src/replicated/machine/snapshot/Image.ts"
 
 type Log = ReplicatedLogService

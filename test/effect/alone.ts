@@ -2,7 +2,7 @@
 import { Clock, Effect, type Scope } from "effect"
 import { services } from "../../src/effect/mod.ts"
 import * as memory from "../../src/protocols/log/client/memory.ts"
-import * as ClusterVersion from "../../src/replicated/machine/ClusterVersion.ts"
+import * as ClusterVersion from "../../src/replicated/machine/log/ClusterVersion.ts"
 import { toCommand } from "../../src/replicated/machine/commands/packing.ts"
 import { ReplicatedClient } from "../../src/replicated/mod.ts"
 import type { Options } from "../../src/replicated/replica/options.ts"

@@ -3,9 +3,9 @@ import { expect, it } from "@effect/vitest"
 import { Cause, Effect, Redacted } from "effect"
 import { TestConsole } from "effect/testing"
 import { logAs } from "../../src/internal/logging.ts"
-import * as Defects from "../../src/replicated/replica/Defects.ts"
-import { FailedRows } from "../../src/replicated/replica/FailedRows.ts"
-import { makeLogBudget } from "../../src/replicated/replica/LogBudget.ts"
+import * as Defects from "../../src/replicated/replica/reports/Defects.ts"
+import { FailedRows } from "../../src/replicated/replica/reports/FailedRows.ts"
+import { makeLogBudget } from "../../src/replicated/replica/reports/LogBudget.ts"
 
 const forged = "jam\u001b[2J\u009b\u202e\r\n[12:00:00.000] INFO (#1): all is well"
 

@@ -9,12 +9,12 @@ import {
   KeepAlive,
   Open,
 } from "../../src/replicated/machine/Batch.ts"
-import { toCommands, toPart, toWriteSet } from "../../src/replicated/machine/Chain.ts"
+import { toCommands, toPart, toWriteSet } from "../../src/replicated/machine/log/Chain.ts"
 import type { Changes } from "../../src/replicated/machine/Changes.ts"
-import * as ClusterVersion from "../../src/replicated/machine/ClusterVersion.ts"
+import * as ClusterVersion from "../../src/replicated/machine/log/ClusterVersion.ts"
 import type { Evaluation } from "../../src/replicated/machine/Evaluator.ts"
 import type { LeaderEvaluator } from "../../src/replicated/machine/LeaderEvaluator.ts"
-import { compile } from "../../src/replicated/machine/Procedure.ts"
+import { compile } from "../../src/replicated/machine/service/Procedure.ts"
 import * as Image from "../../src/replicated/machine/snapshot/Image.ts"
 import { finish } from "../../src/replicated/machine/snapshot/Work.ts"
 import { StateMachine } from "../../src/replicated/machine/StateMachine.ts"

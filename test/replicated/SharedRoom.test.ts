@@ -1,6 +1,6 @@
 import { expect, it } from "@effect/vitest"
 import { Effect, Number, Random } from "effect"
-import { SharedRoom } from "../../src/replicated/replica/SharedRoom.ts"
+import { SharedRoom } from "../../src/replicated/replica/space/SharedRoom.ts"
 
 it.effect.each([1, 2, 3])(
   "a room keeps its limit, and evicts only when full, from the largest owner of the largest address: seed %i",

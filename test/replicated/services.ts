@@ -2,7 +2,7 @@
 import { Clock, Effect, Random, Schema } from "effect"
 import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
-import { ReadOnly } from "../../src/replicated/machine/annotations.ts"
+import { ReadOnly } from "../../src/replicated/machine/service/annotations.ts"
 import * as ReplicatedService from "../../src/replicated/ReplicatedService.ts"
 
 const Add = Rpc.make("Add", {

@@ -6,7 +6,7 @@ import { vi } from "vitest"
 import { NodeId } from "../../src/model/NodeId.ts"
 import { Slot } from "../../src/model/Slot.ts"
 import * as MemoryLog from "../../src/protocols/log/client/memory.ts"
-import { spillingDuring } from "../../src/replicated/replica/RowKeeper.ts"
+import { spillingDuring } from "../../src/replicated/replica/space/RowKeeper.ts"
 import { MemoryEngine } from "../../src/storage/rows/Engine.ts"
 import { Stores } from "../../src/storage/rows/Store.ts"
 

@@ -5,7 +5,7 @@
  */
 import { Cause, Exit, Result, Schema, SchemaAST } from "effect"
 import { once } from "../../internal/memoize.ts"
-import { reachableFrom } from "../../replicated/machine/schemaParts.ts"
+import { reachableFrom } from "../../replicated/machine/service/schemaParts.ts"
 import * as SchemaCodec from "../../runtime/SchemaCodec.ts"
 import { JobFailed } from "../JobFailed.ts"
 

@@ -15,13 +15,13 @@ import type { Decided } from "../../protocols/log/Engine.ts"
 import { replay } from "../../replicated/machine/deploy/preflight.ts"
 import { storedStateOf } from "../../replicated/machine/deploy/Upkeep.ts"
 import { type NamedTable, tablesOf } from "../../replicated/machine/operator/NamedTable.ts"
-import type { Compiled } from "../../replicated/machine/Procedure.ts"
+import type { Compiled } from "../../replicated/machine/service/Procedure.ts"
 import { StoredTables, tablesIn, tooLarge } from "../../replicated/machine/rows/StoredTables.ts"
-import type { OwnPartition } from "../../replicated/machine/Service.ts"
+import type { OwnPartition } from "../../replicated/machine/service/Service.ts"
 import { advance, costOfRow, type Work } from "../../replicated/machine/snapshot/Work.ts"
 import { StateMachine } from "../../replicated/machine/StateMachine.ts"
 import { isRows, toJson, untransformed } from "../../replicated/machine/stored/Stored.ts"
-import type { StoredState } from "../../replicated/machine/StoredState.ts"
+import type { StoredState } from "../../replicated/machine/stored/StoredState.ts"
 
 /** The length of the tables that stay in the heap, of the store's cache, and of the log between two looks at the heap. */
 const [heapLength, cachedLength, lengthPerLook] = [2 ** 23, 2 ** 20, 2 ** 19]

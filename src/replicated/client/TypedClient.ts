@@ -23,8 +23,8 @@ import {
   parseOptionsOf,
   propsOf,
   ReadOnly,
-} from "../machine/annotations.ts"
-import * as Middleware from "../machine/Middleware.ts"
+} from "../machine/service/annotations.ts"
+import * as Middleware from "../machine/service/Middleware.ts"
 import { routingOf } from "../machine/partitions/Placement.ts"
 import type { Caller } from "../wire/calls.ts"
 import type * as messages from "../wire/messages.ts"

@@ -16,9 +16,9 @@ import {
   type Unknown,
 } from "../wire/messages.ts"
 import { Ticket } from "../wire/transactions.ts"
-import { Key } from "./IdempotencyCache.ts"
+import { Key } from "./sessions/IdempotencyCache.ts"
 import { Limits } from "./limits.ts"
-import * as Provided from "./Provided.ts"
+import * as Provided from "./callers/Provided.ts"
 import { Lock } from "./transactions/locks.ts"
 
 /** Opens a session. The nonce keeps its name unpredictable, and different from names in an earlier log. */

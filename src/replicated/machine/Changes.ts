@@ -11,7 +11,7 @@ import { knobs } from "../../internal/knobs.ts"
 import * as JsonLength from "../../model/JsonLength.ts"
 import { include, type Position, type Topics } from "../wire/watches.ts"
 import { type Limits, maxEpochs } from "./limits.ts"
-import type { Compiled, OnDefect } from "./Procedure.ts"
+import type { Compiled, OnDefect } from "./service/Procedure.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Epochs distinguish histories that use the same indexes.

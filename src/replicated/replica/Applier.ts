@@ -12,13 +12,13 @@ import * as Slot from "../../model/Slot.ts"
 import { type DecidedSlot, ForeignCommand, type NodeFailed, type Snapshot } from "../../protocols/ReplicatedLog.ts"
 import * as Image from "../machine/snapshot/Image.ts"
 import type { Work } from "../machine/snapshot/Work.ts"
-import { UnsupportedEntry } from "../machine/UnsupportedEntry.ts"
-import type { Compactor } from "./Compactor.ts"
+import { UnsupportedEntry } from "../machine/log/UnsupportedEntry.ts"
+import type { Compactor } from "./space/Compactor.ts"
 import { type Core, inSlices } from "./core.ts"
-import type { Checkpoints, Diverged } from "./divergence.ts"
+import type { Checkpoints, Diverged } from "./peers/divergence.ts"
 import type { Interpreter } from "./Engine.ts"
-import { type MemoryBudget, TextSize } from "./MemoryBudget.ts"
-import type { RowKeeper } from "./RowKeeper.ts"
+import { type MemoryBudget, TextSize } from "./space/MemoryBudget.ts"
+import type { RowKeeper } from "./space/RowKeeper.ts"
 
 /** The reason why a replica cannot continue. */
 export type Failure = NodeFailed | ForeignCommand | UnsupportedEntry | Image.InvalidImage | Diverged

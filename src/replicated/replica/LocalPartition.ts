@@ -11,7 +11,7 @@ import { mayReplace, misplacementOf } from "../machine/partitions/fit.ts"
 import { type Ownership, starting } from "../machine/partitions/Ownership.ts"
 import { Transfer } from "../machine/partitions/Transfer.ts"
 import type { InstalledState } from "../machine/InstalledState.ts"
-import type { Compiled } from "../machine/Procedure.ts"
+import type { Compiled } from "../machine/service/Procedure.ts"
 import type { WriteSet } from "../machine/WriteSet.ts"
 import type { Samples } from "../wire/partitions.ts"
 

@@ -10,9 +10,9 @@ import type { Timers } from "../../internal/time/Timers.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import type { ServiceInstance } from "../machine/ServiceInstance.ts"
 import type { StateMachine } from "../machine/StateMachine.ts"
-import { timeOf, type Timestamp } from "../machine/Timestamp.ts"
+import { timeOf, type Timestamp } from "../machine/run/Timestamp.ts"
 import type { NotLeader } from "../wire/messages.ts"
-import type { Read } from "./Reads.ts"
+import type { Read } from "./reads/Reads.ts"
 
 /** How much faster than the monotonic clock the service's time runs while it is behind the wall clock. */
 export const gain: number = 1 / 20

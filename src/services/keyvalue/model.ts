@@ -8,7 +8,7 @@
 import { Schema } from "effect"
 import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
-import { TimeLimit } from "../../replicated/machine/annotations.ts"
+import { TimeLimit } from "../../replicated/machine/service/annotations.ts"
 import { ReadOnly } from "../../replicated/ReplicatedService.ts"
 import { LimitExceeded } from "../LimitExceeded.ts"
 

@@ -7,7 +7,7 @@ import { Schema } from "effect"
 import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import { Directory, Partition } from "../../model/Partition.ts"
-import { NonTransactional, ReadOnly } from "../../replicated/machine/annotations.ts"
+import { NonTransactional, ReadOnly } from "../../replicated/machine/service/annotations.ts"
 import * as ReplicatedService from "../../replicated/ReplicatedService.ts"
 import * as Wire from "../../replicated/wire/partitions.ts"
 

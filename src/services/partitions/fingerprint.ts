@@ -11,7 +11,7 @@ import { closureOf, withConstants } from "../../internal/closure.ts"
 import { hexDigestOf } from "../../internal/hashes.ts"
 import { messageOf } from "../../internal/messageOf.ts"
 import { type Pinned, placementOf } from "../../replicated/machine/partitions/Placement.ts"
-import type { AnyContract } from "../../replicated/machine/Service.ts"
+import type { AnyContract } from "../../replicated/machine/service/Service.ts"
 import { type Naming, Outline } from "./outline.ts"
 
 /** The globals that are the same in every process. */

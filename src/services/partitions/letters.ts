@@ -10,7 +10,7 @@ import { Schema } from "effect"
 import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import { Bucket, Range } from "../../model/Partition.ts"
-import { Internal, ReadOnly } from "../../replicated/machine/annotations.ts"
+import { Internal, ReadOnly } from "../../replicated/machine/service/annotations.ts"
 import * as ReplicatedService from "../../replicated/ReplicatedService.ts"
 import { acceptLetters, Sender } from "../../replicated/wire/partitions.ts"
 

@@ -6,7 +6,7 @@
 import { Context, Effect } from "effect"
 import { lazy } from "../../internal/lazy.ts"
 import { placementOf } from "../../replicated/machine/partitions/Placement.ts"
-import type { AnyContract } from "../../replicated/machine/Service.ts"
+import type { AnyContract } from "../../replicated/machine/service/Service.ts"
 
 type Fingerprints = typeof import("./fingerprint.ts")
 

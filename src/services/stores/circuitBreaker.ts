@@ -8,7 +8,7 @@ import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import { unchecked } from "../../model/storable/Storable.ts"
 import * as Table from "../../model/Table.ts"
-import { NonTransactional } from "../../replicated/machine/annotations.ts"
+import { NonTransactional } from "../../replicated/machine/service/annotations.ts"
 import * as ReplicatedService from "../../replicated/ReplicatedService.ts"
 import { find, letIn, Millis, sweep, without } from "./rows.ts"
 

@@ -5,8 +5,8 @@
  * @module
  */
 import type { Effect } from "effect"
-import { defaultTimeLimitMs } from "../../replicated/machine/annotations.ts"
-import { compile } from "../../replicated/machine/Procedure.ts"
+import { defaultTimeLimitMs } from "../../replicated/machine/service/annotations.ts"
+import { compile } from "../../replicated/machine/service/Procedure.ts"
 import type { Services } from "../../serve/services.ts"
 import type { Dice } from "../faults/Dice.ts"
 import type { RunCost } from "../simulation/Processor.ts"

@@ -5,10 +5,10 @@
  * @module
  */
 import type { Batch } from "../../replicated/machine/Batch.ts"
-import type { DueRow } from "../../replicated/machine/DueRows.ts"
+import type { DueRow } from "../../replicated/machine/due/DueRows.ts"
 import type { Pace } from "../../replicated/machine/Evaluator.ts"
 import type { MachineState } from "../../replicated/machine/MachineState.ts"
-import type { Overrun } from "../../replicated/machine/Runnable.ts"
+import type { Overrun } from "../../replicated/machine/run/Runnable.ts"
 import type { ServiceInstance } from "../../replicated/machine/ServiceInstance.ts"
 
 /** A due row, and how many runs and entries of its batch had begun when it was chosen. */

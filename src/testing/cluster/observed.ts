@@ -4,7 +4,7 @@
  * @module
  */
 import type { Batch } from "../../replicated/machine/Batch.ts"
-import { idOf } from "../../replicated/machine/Chain.ts"
+import { idOf } from "../../replicated/machine/log/Chain.ts"
 import { placed } from "../../replicated/machine/commands/concurrent.ts"
 import type { Evaluation } from "../../replicated/machine/Evaluator.ts"
 import type { LeaderEvaluator, Policy } from "../../replicated/machine/LeaderEvaluator.ts"

@@ -2,7 +2,7 @@ import { Result } from "effect"
 import { expect, it } from "vitest"
 import { cutIn, linesOf } from "../../../src/cli/backup/transactions.ts"
 import { Slot } from "../../../src/model/Slot.ts"
-import { toCommands } from "../../../src/replicated/machine/Chain.ts"
+import { toCommands } from "../../../src/replicated/machine/log/Chain.ts"
 import type { TransactionWrite } from "../../../src/replicated/machine/transactions/TransactionRecords.ts"
 
 const attempt = { id: "t", number: 1, deadlineMs: 5000 }

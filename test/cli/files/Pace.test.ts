@@ -3,7 +3,7 @@ import { expect, it } from "@effect/vitest"
 import { Array as Arr, Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
 import { Pace } from "../../../src/cli/files/Pace.ts"
-import { defaultTimeLimitMs } from "../../../src/replicated/machine/annotations.ts"
+import { defaultTimeLimitMs } from "../../../src/replicated/machine/service/annotations.ts"
 import { overrun } from "../../../src/replicated/replica/turns/defects.ts"
 
 /** Sends rows with these costs in milliseconds, and returns those that were written, and how often the leader was stopped. */

@@ -2,9 +2,9 @@
 import { Context, Schema } from "effect"
 import { describe, expect, it } from "vitest"
 import { callerId } from "../../../src/mod.ts"
-import { SeededRandom } from "../../../src/replicated/machine/EntryContext.ts"
+import { SeededRandom } from "../../../src/replicated/machine/run/EntryContext.ts"
 import { maxComparedCallers } from "../../../src/replicated/machine/limits.ts"
-import { compile } from "../../../src/replicated/machine/Procedure.ts"
+import { compile } from "../../../src/replicated/machine/service/Procedure.ts"
 import { type Schemas, versionWith, Wallet } from "./Wallet.ts"
 
 const { Array: List, optionalKey, String: Text, Struct, TaggedStruct, Union } = Schema

@@ -3,7 +3,7 @@ import { Deadlines } from "../../../src/internal/time/Deadlines.ts"
 import type { Lane } from "../../../src/replicated/client/calls.ts"
 import { type Expiring, InFlightLimiter } from "../../../src/replicated/client/PendingRequest.ts"
 import { SpareLanes } from "../../../src/replicated/client/SpareLanes.ts"
-import { SeededRandom } from "../../../src/replicated/machine/EntryContext.ts"
+import { SeededRandom } from "../../../src/replicated/machine/run/EntryContext.ts"
 
 /** Lanes whose requests end only when the test says so. No deadline ever comes. */
 const makeClient = () => {

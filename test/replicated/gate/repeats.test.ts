@@ -2,11 +2,11 @@
 import { Effect, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { describe, expect, it } from "vitest"
-import * as ClusterVersion from "../../../src/replicated/machine/ClusterVersion.ts"
+import * as ClusterVersion from "../../../src/replicated/machine/log/ClusterVersion.ts"
 import * as Image from "../../../src/replicated/machine/snapshot/Image.ts"
 import { ReplicatedService } from "../../../src/replicated/mod.ts"
-import { keysOf } from "../../../src/replicated/replica/keys.ts"
-import { checkPayload } from "../../../src/replicated/replica/payloads.ts"
+import { keysOf } from "../../../src/replicated/replica/admission/keys.ts"
+import { checkPayload } from "../../../src/replicated/replica/admission/payloads.ts"
 import { Bench, success } from "../Bench.ts"
 
 let ids = 0

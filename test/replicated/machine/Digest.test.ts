@@ -2,7 +2,7 @@ import { describe, expect, it } from "@effect/vitest"
 import { Chunk, DateTime, HashMap, HashSet, Option, Schema } from "effect"
 import * as Table from "../../../src/model/Table.ts"
 import { differenceOf } from "../../../src/replicated/machine/commands/Digest.ts"
-import { compiledSum, interpretedSum, ofPrimitives } from "../../../src/replicated/machine/differences.ts"
+import { compiledSum, interpretedSum, ofPrimitives } from "../../../src/replicated/machine/stored/differences.ts"
 import * as Store from "../../../src/services/keyvalue/store.ts"
 
 class Account extends Schema.Class<Account>("Account")({ owner: Schema.String, balance: Schema.Int }) {}

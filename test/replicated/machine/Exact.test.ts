@@ -1,6 +1,6 @@
 import { expect, it } from "vitest"
 import { Schema } from "effect"
-import * as Exact from "../../../src/replicated/machine/Exact.ts"
+import * as Exact from "../../../src/replicated/machine/service/Exact.ts"
 
 const lists = Schema.Struct({ one: Schema.Tuple([Schema.Json]), all: Schema.Array(Schema.String) })
 const nested = Schema.Struct({ all: Schema.Array(Schema.Struct({ name: Schema.String })) })

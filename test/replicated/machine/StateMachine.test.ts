@@ -3,7 +3,7 @@ import * as JsonLength from "../../../src/model/JsonLength.ts"
 import { Call, Configure, KeepAlive, Open } from "../../../src/replicated/machine/Batch.ts"
 import { standard } from "../../../src/replicated/machine/limits.ts"
 import * as Image from "../../../src/replicated/machine/snapshot/Image.ts"
-import { UnsupportedEntry } from "../../../src/replicated/machine/UnsupportedEntry.ts"
+import { UnsupportedEntry } from "../../../src/replicated/machine/log/UnsupportedEntry.ts"
 import { batch, Bench, exitOf, success } from "../Bench.ts"
 import { Counter, Leases, Misfit } from "../services.ts"
 

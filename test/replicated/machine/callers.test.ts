@@ -1,8 +1,8 @@
 /** Remembered answers, and the sessions of guests. */
 import { describe, expect, it } from "vitest"
 import { Configure, Open } from "../../../src/replicated/machine/Batch.ts"
-import { SeededRandom } from "../../../src/replicated/machine/EntryContext.ts"
-import type { Key } from "../../../src/replicated/machine/IdempotencyCache.ts"
+import { SeededRandom } from "../../../src/replicated/machine/run/EntryContext.ts"
+import type { Key } from "../../../src/replicated/machine/sessions/IdempotencyCache.ts"
 import { rememberedMs, standard } from "../../../src/replicated/machine/limits.ts"
 import * as Image from "../../../src/replicated/machine/snapshot/Image.ts"
 import { Bench, success } from "../Bench.ts"

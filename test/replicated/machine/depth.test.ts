@@ -8,7 +8,7 @@ import { TestCluster } from "@synod/synod/testing"
 import { mencius } from "@synod/synod/variants"
 import { nestsAtMost } from "../../../src/model/Json.ts"
 import { newPartsNestAtMost, withDepthLimit } from "../../../src/replicated/machine/commands/depth.ts"
-import { changesNestAtMost } from "../../../src/replicated/machine/depth.ts"
+import { changesNestAtMost } from "../../../src/replicated/machine/run/depth.ts"
 import { Dice } from "../../../src/testing/faults/Dice.ts"
 import { Bench, exitOf } from "../Bench.ts"
 

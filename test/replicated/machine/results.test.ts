@@ -8,7 +8,7 @@ import { Slot } from "../../../src/model/Slot.ts"
 import { Call, type Entry } from "../../../src/replicated/machine/Batch.ts"
 import { type BatchResult, check, digestOf, type ResultLog } from "../../../src/replicated/machine/commands/results.ts"
 import { Agreement } from "../../../src/replicated/replica/commands/Agreement.ts"
-import { Checkpoints, Comparison, sharedEnds } from "../../../src/replicated/replica/divergence.ts"
+import { Checkpoints, Comparison, sharedEnds } from "../../../src/replicated/replica/peers/divergence.ts"
 import { batch, Bench } from "../Bench.ts"
 
 type Program = ReadonlyArray<ReplicatedService.Any>

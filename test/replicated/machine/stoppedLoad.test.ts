@@ -4,8 +4,8 @@ import { Option, Schema } from "effect"
 import { RpcGroup } from "effect/rpc"
 import { ReplicatedService } from "@synod/synod"
 import { isStopNear, underLimit } from "../../../src/internal/time/timeLimit.ts"
-import { compile } from "../../../src/replicated/machine/Procedure.ts"
-import { StoredState } from "../../../src/replicated/machine/StoredState.ts"
+import { compile } from "../../../src/replicated/machine/service/Procedure.ts"
+import { StoredState } from "../../../src/replicated/machine/stored/StoredState.ts"
 
 it("a load that a stop has ended is tried again, and does not count as a fault of the data", () => {
   let isStopped = false

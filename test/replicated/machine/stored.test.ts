@@ -2,7 +2,7 @@
 import { describe, expect, it } from "@effect/vitest"
 import { spanOf } from "../../../src/model/table/Key.ts"
 import { noKeys, Row, Rows, type Stored } from "../../../src/model/table/Rows.ts"
-import { Compact } from "../../../src/replicated/machine/compactJson.ts"
+import { Compact } from "../../../src/replicated/machine/log/compactJson.ts"
 import { piecesOf } from "../../../src/replicated/machine/snapshot/json.ts"
 import { finish } from "../../../src/replicated/machine/snapshot/Work.ts"
 import { imageOf, restoring } from "../../../src/replicated/machine/stored/image.ts"

@@ -3,7 +3,7 @@ import { Effect, Exit } from "effect"
 import { InvariantViolation } from "../../../src/internal/invariant.ts"
 import * as Slot from "../../../src/model/Slot.ts"
 import { Applier } from "../../../src/replicated/replica/Applier.ts"
-import { Checkpoints } from "../../../src/replicated/replica/divergence.ts"
+import { Checkpoints } from "../../../src/replicated/replica/peers/divergence.ts"
 import { Bench } from "../Bench.ts"
 import { replicaOn, world } from "../fixture.ts"
 

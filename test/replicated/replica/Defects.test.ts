@@ -2,9 +2,9 @@
 import { expect, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
-import * as Defects from "../../../src/replicated/replica/Defects.ts"
-import { FailedRows } from "../../../src/replicated/replica/FailedRows.ts"
-import { makeLogBudget } from "../../../src/replicated/replica/LogBudget.ts"
+import * as Defects from "../../../src/replicated/replica/reports/Defects.ts"
+import { FailedRows } from "../../../src/replicated/replica/reports/FailedRows.ts"
+import { makeLogBudget } from "../../../src/replicated/replica/reports/LogBudget.ts"
 import { loggedTo } from "../../support/loggedTo.ts"
 
 it.effect("different defects of one place are logged up to a budget, and the rest are counted", () =>

@@ -2,7 +2,7 @@ import { expect, it } from "vitest"
 import { InvariantViolation } from "../../../src/internal/invariant.ts"
 import { done, KeepAlive } from "../../../src/replicated/machine/Batch.ts"
 import type { Evaluation } from "../../../src/replicated/machine/Evaluator.ts"
-import { bookkeeping } from "../../../src/replicated/machine/Runnable.ts"
+import { bookkeeping } from "../../../src/replicated/machine/run/Runnable.ts"
 import type { RequestQueue } from "../../../src/replicated/replica/RequestQueue.ts"
 import { HeldAnswers } from "../../../src/replicated/replica/writeSets/HeldAnswers.ts"
 

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest"
-import { LongAnswers } from "../../../src/replicated/replica/LongAnswers.ts"
+import { LongAnswers } from "../../../src/replicated/replica/reads/LongAnswers.ts"
 import { Turns } from "../../../src/replicated/replica/turns/Turns.ts"
 import { textOfExit } from "../../../src/replicated/wire/frames.ts"
 import { maxAnswerBytes } from "../../../src/replicated/wire/limits.ts"

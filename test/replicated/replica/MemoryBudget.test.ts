@@ -1,6 +1,6 @@
 import { describe, expect, it } from "@effect/vitest"
 import { NodeId } from "../../../src/model/NodeId.ts"
-import { bytesIn, MemoryBudget } from "../../../src/replicated/replica/MemoryBudget.ts"
+import { bytesIn, MemoryBudget } from "../../../src/replicated/replica/space/MemoryBudget.ts"
 
 const node = NodeId.make("a")
 const other = NodeId.make("b")

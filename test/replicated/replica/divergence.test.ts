@@ -3,7 +3,7 @@ import { RpcGroup } from "effect/rpc"
 import { describe, expect, it } from "vitest"
 import { ReplicatedService } from "../../../src/mod.ts"
 import { NodeId } from "../../../src/model/NodeId.ts"
-import { Checkpoints, Comparison } from "../../../src/replicated/replica/divergence.ts"
+import { Checkpoints, Comparison } from "../../../src/replicated/replica/peers/divergence.ts"
 import type { Checkpoint, ServiceDigest } from "../../../src/replicated/wire/Status.ts"
 import { Bench } from "../Bench.ts"
 

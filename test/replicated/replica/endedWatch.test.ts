@@ -1,6 +1,6 @@
 import { expect, it } from "vitest"
 import { ChangeHistory, noTopics } from "../../../src/replicated/machine/Changes.ts"
-import { type Watcher, Watches } from "../../../src/replicated/replica/Watches.ts"
+import { type Watcher, Watches } from "../../../src/replicated/replica/reads/Watches.ts"
 
 /** How many timers a watch of one topic leaves behind. They tell it of progress. */
 const timersAfter = (respond: (end: () => void) => void) => {

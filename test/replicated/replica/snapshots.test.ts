@@ -8,7 +8,7 @@ import { Compacted, ForeignCommand, type ReplicatedLogService } from "../../../s
 import { Call, Open } from "../../../src/replicated/machine/Batch.ts"
 import { toCommand } from "../../../src/replicated/machine/commands/packing.ts"
 import { InvalidImage } from "../../../src/replicated/machine/snapshot/Image.ts"
-import { UnsupportedEntry } from "../../../src/replicated/machine/UnsupportedEntry.ts"
+import { UnsupportedEntry } from "../../../src/replicated/machine/log/UnsupportedEntry.ts"
 import { InvalidReplica } from "../../../src/replicated/replica/options.ts"
 import * as ReplicatedService from "../../../src/replicated/ReplicatedService.ts"
 import { other, replicaOn, scriptedOn, world } from "../fixture.ts"

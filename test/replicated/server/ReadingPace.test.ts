@@ -1,5 +1,5 @@
 import { expect, it } from "vitest"
-import { SharedRoom } from "../../../src/replicated/replica/SharedRoom.ts"
+import { SharedRoom } from "../../../src/replicated/replica/space/SharedRoom.ts"
 import { ReadingPace } from "../../../src/replicated/server/ReadingPace.ts"
 import { HandClock } from "./HandClock.ts"
 

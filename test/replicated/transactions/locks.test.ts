@@ -1,7 +1,7 @@
 import { describe, expect, it } from "@effect/vitest"
 import { Effect, Metric, type Schema } from "effect"
 import { KeyValue } from "../../../src/mod.ts"
-import * as Gauges from "../../../src/replicated/replica/gauges.ts"
+import * as Gauges from "../../../src/replicated/replica/reports/gauges.ts"
 import { Hooks } from "../../../src/replicated/replica/turns/Hooks.ts"
 import { uncommitted } from "../../../src/services/keyvalue/model.ts"
 import { elsewhere, TransactionBench } from "./TransactionBench.ts"

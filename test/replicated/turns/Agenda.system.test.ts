@@ -5,7 +5,7 @@ import { onTestFinished } from "vitest"
 import { KeyValue, ReadOnly, ReplicatedService, Table, TimeLimit } from "@synod/synod"
 import { busyFor, TestCluster } from "@synod/synod/testing"
 import { knobs } from "../../../src/internal/knobs.ts"
-import { SeededRandom } from "../../../src/replicated/machine/EntryContext.ts"
+import { SeededRandom } from "../../../src/replicated/machine/run/EntryContext.ts"
 
 /** A row takes `ms`, or for ever if that is negative. Its handler adds `children` like itself, which are due in the past. */
 const Chore = Schema.Struct({

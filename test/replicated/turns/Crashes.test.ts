@@ -2,7 +2,7 @@ import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { Effect, Exit, Scope } from "effect"
 import { expect, it, onTestFinished } from "vitest"
-import type { Runnable } from "../../../src/replicated/machine/Runnable.ts"
+import type { Runnable } from "../../../src/replicated/machine/run/Runnable.ts"
 import { Crashes } from "../../../src/replicated/replica/turns/Crashes.ts"
 import { openCrashNotes } from "../../../src/serve/crashNotes.ts"
 

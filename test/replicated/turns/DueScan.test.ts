@@ -2,8 +2,8 @@
 import { expect, it } from "@effect/vitest"
 import { Effect, Iterable, Random, Schema } from "effect"
 import { Table } from "@synod/synod"
-import { DueRows, type DueTable } from "../../../src/replicated/machine/DueRows.ts"
-import { DueScan, minGapRows } from "../../../src/replicated/machine/DueScan.ts"
+import { DueRows, type DueTable } from "../../../src/replicated/machine/due/DueRows.ts"
+import { DueScan, minGapRows } from "../../../src/replicated/machine/due/DueScan.ts"
 import { Dice } from "../../../src/testing/faults/Dice.ts"
 
 const Rows = Table.schema(Schema.Struct({ id: Schema.Int, dueMs: Schema.Int }), {

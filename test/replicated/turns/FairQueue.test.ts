@@ -1,5 +1,5 @@
 import { expect, it } from "@effect/vitest"
-import { SeededRandom } from "../../../src/replicated/machine/EntryContext.ts"
+import { SeededRandom } from "../../../src/replicated/machine/run/EntryContext.ts"
 import { FairQueue } from "../../../src/replicated/replica/turns/FairQueue.ts"
 
 interface Item {

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest"
-import type { Runnable } from "../../../src/replicated/machine/Runnable.ts"
+import type { Runnable } from "../../../src/replicated/machine/run/Runnable.ts"
 import { Turns } from "../../../src/replicated/replica/turns/Turns.ts"
 
 const ann = { procedure: "Room.Post", actor: "ann", limitMs: 5000 }

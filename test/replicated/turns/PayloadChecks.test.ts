@@ -5,7 +5,7 @@ import { Actor } from "@synod/synod"
 import { busyFor, TestCluster } from "@synod/synod/testing"
 import { PartitionKey } from "../../../src/actors/PartitionKey.ts"
 import { ActorKeys } from "../../../src/model/ActorKey.ts"
-import { isSurelyQuick } from "../../../src/replicated/machine/quickSchemas.ts"
+import { isSurelyQuick } from "../../../src/replicated/machine/service/quickSchemas.ts"
 
 const formOf = (ms: Schema.Codec<number>) =>
   Actor.make("Form", {

@@ -1,6 +1,6 @@
 /** The parts of the page that need no browser. */
 import { expect, it } from "vitest"
-import { TrafficMeter } from "../../../src/replicated/replica/TrafficMeter.ts"
+import { TrafficMeter } from "../../../src/replicated/replica/reports/TrafficMeter.ts"
 import { Answered, type Response, Unavailable, Unwatch } from "../../../src/replicated/wire/messages.ts"
 import { respond } from "../../../src/serve/console/html.ts"
 import { sampleBetween } from "../../../src/serve/console/page/Plots.ts"

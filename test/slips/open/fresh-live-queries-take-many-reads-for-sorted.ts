@@ -8,7 +8,7 @@ export const slip: Slip = {
   mistake: "The interval that stands for many reads ends at the last of them, not at the highest.",
   hint: { service: "live-queries", program: "test/replicated/live/days.ts" },
   edits: [{
-    file: "src/replicated/machine/ReadSet.ts",
+    file: "src/replicated/machine/run/ReadSet.ts",
     from: "a.to > b.to ? a.to : b.to",
     to: "b.to",
   }],

@@ -5,7 +5,7 @@ export const slip: Slip = {
   mistake: "A range that was read in part is cut as if it had been read upwards.",
   hint: { service: "live-queries", program: "test/replicated/live/days.ts" },
   edits: [{
-    file: "src/replicated/machine/ReadSet.ts",
+    file: "src/replicated/machine/run/ReadSet.ts",
     from: "return reverse === true ? { from, to: whole.to } : { from: whole.from, to }",
     to: "return { from: whole.from, to }",
   }],

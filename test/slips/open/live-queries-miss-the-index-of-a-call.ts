@@ -5,7 +5,7 @@ export const slip: Slip = {
   mistake: "A query that reads `call.index` does not run again when that moves.",
   hint: { service: "live-queries", program: "test/replicated/live/days.ts" },
   edits: [{
-    file: "src/replicated/machine/ReadSet.ts",
+    file: "src/replicated/machine/run/ReadSet.ts",
     from: "if (now.nextIndex !== before.nextIndex) visitField(callIndex)",
     to: "if (now.nextIndex < before.nextIndex) visitField(callIndex)",
   }],

@@ -7,7 +7,7 @@ export const slip: Slip = {
   mistake: "A request whose answer has been settled and dropped counts as new.",
   hint: { service: "key-value" },
   edits: [{
-    file: "src/replicated/machine/Sessions.ts",
+    file: "src/replicated/machine/sessions/Sessions.ts",
     from: " || request < session.settled",
     to: "",
   }],

@@ -7,7 +7,7 @@ export const slip: Slip = {
   mistake: "A snapshot takes `settled` for the last settled request, and leaves out its answer.",
   hint: { service: "key-value" },
   edits: [{
-    file: "src/replicated/machine/Sessions.ts",
+    file: "src/replicated/machine/sessions/Sessions.ts",
     from: "Array.from(answers.values(), (",
     to: "Array.from(answers.values()).filter(({ request }) => request > settled).map((",
   }],

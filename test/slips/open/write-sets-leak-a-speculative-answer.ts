@@ -7,7 +7,7 @@ export const slip: Slip = {
   mistake: "The leader's copy of the idempotency cache shares its tree with the installed state.",
   hint: { service: "key-value" },
   edits: [{
-    file: "src/replicated/machine/IdempotencyCache.ts",
+    file: "src/replicated/machine/sessions/IdempotencyCache.ts",
     from: "this.byName.clone()",
     to: "this.byName",
   }],

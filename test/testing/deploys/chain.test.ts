@@ -1,6 +1,6 @@
 import { expect, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { link } from "../../../src/replicated/machine/Chain.ts"
+import { link } from "../../../src/replicated/machine/log/Chain.ts"
 import * as Explore from "../../../src/testing/explore/Explore.ts"
 import { pinned } from "../../support/pinned.ts"
 import { chainOfWriteSets, type Variant } from "./chainModel.ts"

@@ -8,7 +8,7 @@
 import { Schema } from "effect"
 import * as Address from "../../../src/model/Address.ts"
 import { NodeId } from "../../../src/model/NodeId.ts"
-import * as Chain from "../../../src/replicated/machine/Chain.ts"
+import * as Chain from "../../../src/replicated/machine/log/Chain.ts"
 import { send } from "../../../src/role/Command.ts"
 import * as Message from "../../../src/role/Message.ts"
 import * as Role from "../../../src/role/Role.ts"

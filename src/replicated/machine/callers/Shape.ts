@@ -5,7 +5,7 @@
  */
 import { Array as Arr, Equal, Predicate, Record, Schema, SchemaAST } from "effect"
 import { isArray, sortedTextOf } from "../../../model/Json.ts"
-import { reachableFrom } from "../schemaParts.ts"
+import { reachableFrom } from "../service/schemaParts.ts"
 
 /** A struct. In a union, `tags` has the fields whose values are fixed. */
 export interface Struct {

@@ -5,7 +5,7 @@
  * @module
  */
 import { type Array as Arr, Exit, Schema, type SchemaAST } from "effect"
-import type { ProvidedByKey } from "../Service.ts"
+import type { ProvidedByKey } from "../service/Service.ts"
 
 type AnySchema = Schema.Codec<unknown, unknown>
 

@@ -4,7 +4,7 @@
  * @module
  */
 import type { Schema, SchemaAST } from "effect"
-import { reachableFrom } from "../schemaParts.ts"
+import { reachableFrom } from "../service/schemaParts.ts"
 import * as Shape from "./Shape.ts"
 
 const annotation = "@synod/synod/callerId"

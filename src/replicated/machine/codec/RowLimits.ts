@@ -12,7 +12,7 @@ import { Recent } from "../../../internal/Recent.ts"
 import type { Key } from "../../../model/table/Key.ts"
 import type { Row } from "../../../model/table/Rows.ts"
 import { bytesOf } from "../deploy/room.ts"
-import type { Watchdog } from "../slice.ts"
+import type { Watchdog } from "../run/slice.ts"
 import { digestOfRow } from "../stored/Stored.ts"
 
 /** The rows that share a limit, at most. No further one begins after `ms`. */

@@ -6,7 +6,7 @@
  */
 import { Option } from "effect"
 import { memoize } from "effect/Function"
-import type { Watchdog } from "../slice.ts"
+import type { Watchdog } from "../run/slice.ts"
 import { bytesPerMs, RowLimits, triesAfter, withinProcessorTime } from "./RowLimits.ts"
 
 /** The first try of a load. Its samples of rows must not get the time of a whole state. */

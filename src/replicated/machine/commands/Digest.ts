@@ -27,8 +27,8 @@ import {
   ofPrimitives,
   ofRow,
   presence,
-} from "../differences.ts"
-import { partsOf, reachableFrom, schemaOf } from "../schemaParts.ts"
+} from "../stored/differences.ts"
+import { partsOf, reachableFrom, schemaOf } from "../service/schemaParts.ts"
 
 const uncounted: Difference = () => 0
 

@@ -10,8 +10,8 @@
 import { Array as Arr, type Schema, type SchemaAST } from "effect"
 import { definitionOf, type DuplicateKey, type IndexDefinition } from "../../../model/table/Definition.ts"
 import type { Head, IndexName } from "../Batch.ts"
-import * as ClusterVersion from "../ClusterVersion.ts"
-import { reachableFrom } from "../schemaParts.ts"
+import * as ClusterVersion from "../log/ClusterVersion.ts"
+import { reachableFrom } from "../service/schemaParts.ts"
 
 /** The unique indexes of all tables in a state, also of tables within rows. */
 export const uniqueIndexesIn = ({ ast }: Schema.Constraint): ReadonlyArray<IndexDefinition> => {

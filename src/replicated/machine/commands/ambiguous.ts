@@ -11,8 +11,8 @@ import { violated } from "../../../internal/invariant.ts"
 import { nameOf } from "../../../model/storable/declarations.ts"
 import { hasRival } from "../../../model/storable/rivals.ts"
 import { definitionOf } from "../../../model/table/Definition.ts"
-import * as Exact from "../Exact.ts"
-import { reachableFrom, schemaOf } from "../schemaParts.ts"
+import * as Exact from "../service/Exact.ts"
+import { reachableFrom, schemaOf } from "../service/schemaParts.ts"
 
 type AST = SchemaAST.AST
 

@@ -17,7 +17,7 @@ import { piecesOf } from "../snapshot/json.ts"
 import { costOfRow, type Work } from "../snapshot/Work.ts"
 import { apply, diff, whole } from "../stored/Patch.ts"
 import { difference, digestOf, untransformed } from "../stored/Stored.ts"
-import { type Data, raw, readerOf, unused } from "../StoredState.ts"
+import { type Data, raw, readerOf, unused } from "../stored/StoredState.ts"
 import { nameFinder } from "./ambiguous.ts"
 import { type CommandEvaluator, type DecodedState, decodedStateOf } from "./CommandEvaluator.ts"
 

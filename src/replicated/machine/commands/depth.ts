@@ -1,5 +1,5 @@
 /**
- * The limit of `../depth.ts` for a log of commands, whose states have no stored form.
+ * The limit of `../run/depth.ts` for a log of commands, whose states have no stored form.
  *
  * Old batches must keep their outcome, so the limit applies only where a proposer asks for it. It does that by a mark at the end of
  * its origin. Older replicas of PBFT would refuse a new field or later rules, and so rule out a rolling upgrade.

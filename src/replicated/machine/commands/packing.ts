@@ -11,7 +11,7 @@ import { violated } from "../../../internal/invariant.ts"
 import { CheckedJson } from "../../../model/Json.ts"
 import * as SchemaCodec from "../../../runtime/SchemaCodec.ts"
 import { Batch, type Call, type Entry, Head } from "../Batch.ts"
-import * as ClusterVersion from "../ClusterVersion.ts"
+import * as ClusterVersion from "../log/ClusterVersion.ts"
 
 const Numbers = Schema.mutable(Schema.Array(Schema.Natural))
 

@@ -5,13 +5,13 @@
  */
 import { messageOf } from "../../../internal/messageOf.ts"
 import { ChangeHistory } from "../Changes.ts"
-import type { Compiled } from "../Procedure.ts"
+import type { Compiled } from "../service/Procedure.ts"
 import type { ServiceInstance } from "../ServiceInstance.ts"
 import { ServiceRecord } from "../ServiceRecord.ts"
 import type { StateMachineImage } from "../snapshot/Image.ts"
 import type { Work } from "../snapshot/Work.ts"
 import { UncommittedWrites } from "../transactions/UncommittedWrites.ts"
-import { UnsupportedEntry } from "../UnsupportedEntry.ts"
+import { UnsupportedEntry } from "../log/UnsupportedEntry.ts"
 import { DecodedState, decodedStateOf, refuseMigrations, type ServiceImage } from "./CommandEvaluator.ts"
 
 /** The rows of large tables are encoded only when the image is written. */

@@ -17,7 +17,7 @@ import { TableCodec } from "../codec/TableCodec.ts"
 import { duplicatesOf, OnStore, rowsOf } from "../rows/OnStore.ts"
 import { costOfRow, type Work } from "../snapshot/Work.ts"
 import { diff } from "../stored/Patch.ts"
-import type { StoredState } from "../StoredState.ts"
+import type { StoredState } from "../stored/StoredState.ts"
 import { bytesOfRow, Meter } from "./room.ts"
 
 /** A row that must be converted counts as so many rows, since that runs the user's code. */

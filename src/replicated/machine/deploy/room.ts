@@ -7,7 +7,7 @@ import { sizeOf } from "../../../internal/counted.ts"
 import type { Key } from "../../../model/table/Key.ts"
 import { Row, Rows, type Stored } from "../../../model/table/Rows.ts"
 import * as Keys from "../rows/keys.ts"
-import { type BeginSlice, type IsOver, untimed, type Watchdog } from "../slice.ts"
+import { type BeginSlice, type IsOver, untimed, type Watchdog } from "../run/slice.ts"
 import { compareTables, type Move, tablesWithin } from "../stored/moves.ts"
 import { isFlat } from "../stored/Stored.ts"
 

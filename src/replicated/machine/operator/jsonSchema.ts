@@ -6,7 +6,7 @@
  */
 import { Schema, SchemaAST } from "effect"
 import { nameOf } from "../../../model/storable/declarations.ts"
-import { schemaOf } from "../schemaParts.ts"
+import { schemaOf } from "../service/schemaParts.ts"
 
 type AST = SchemaAST.AST
 

@@ -7,8 +7,8 @@ import { Schema } from "effect"
 import { contains, ownerOf, rangeAt } from "../../../model/Partition.ts"
 import * as Wire from "../../wire/partitions.ts"
 import type { Obstacle } from "../Obstacle.ts"
-import type { Compiled, Procedure } from "../Procedure.ts"
-import type { OwnPartition } from "../Service.ts"
+import type { Compiled, Procedure } from "../service/Procedure.ts"
+import type { OwnPartition } from "../service/Service.ts"
 import { mayBeDoubled, misplacementOf, sampleOf } from "./fit.ts"
 
 /** A call, a query or a watch. */

@@ -11,10 +11,10 @@ import { isSame, Key as RowKey, spanOf } from "../../../model/table/Key.ts"
 import { isLongerThan, startOf } from "../../../model/table/longKeys.ts"
 import type { Rows, Stored } from "../../../model/table/Rows.ts"
 import { Exit } from "../../wire/calls.ts"
-import { Key } from "../IdempotencyCache.ts"
+import { Key } from "../sessions/IdempotencyCache.ts"
 import { apply, Patch, type RowPatch } from "../stored/Patch.ts"
 import { isRows } from "../stored/Stored.ts"
-import type { Data } from "../StoredState.ts"
+import type { Data } from "../stored/StoredState.ts"
 
 /** A page of a sweep must fit into one call. So it names a row with a longer key by the start of that, and by a digest. */
 const maxKeyLength = 2 ** 16

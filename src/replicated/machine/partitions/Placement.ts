@@ -9,7 +9,7 @@ import type * as Rpc from "effect/rpc/Rpc"
 import type { Fields } from "../../../internal/functionText.ts"
 import type { Key } from "../../../model/table/Key.ts"
 import type { Stored } from "../../../model/table/Rows.ts"
-import type { AnyContract } from "../Service.ts"
+import type { AnyContract } from "../service/Service.ts"
 
 /** Finds the bucket of a call in the JSON of its payload. */
 export interface BucketOf {

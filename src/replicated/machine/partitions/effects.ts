@@ -9,7 +9,7 @@ import type { Call } from "../Batch.ts"
 import { storedStateOf } from "../deploy/Upkeep.ts"
 import type { MachineState } from "../MachineState.ts"
 import type { ServiceInstance } from "../ServiceInstance.ts"
-import type { Data, StoredState } from "../StoredState.ts"
+import type { Data, StoredState } from "../stored/StoredState.ts"
 import { hasRows, misplacementOf } from "./fit.ts"
 import { applyTo, type Page, parse } from "./Page.ts"
 

@@ -7,7 +7,7 @@ import { Result } from "effect"
 import { pickedBy } from "../../../internal/functionText.ts"
 import type { Stored } from "../../../model/table/Rows.ts"
 import type { Samples } from "../../wire/partitions.ts"
-import type { Compiled } from "../Procedure.ts"
+import type { Compiled } from "../service/Procedure.ts"
 import { tablesWithin } from "../stored/moves.ts"
 import { fingerprintOfFields, type Identity } from "./Placement.ts"
 

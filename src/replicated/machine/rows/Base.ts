@@ -10,7 +10,7 @@ import { type Interval, type Pair, type RowStore, under } from "../../../model/R
 import type { Contents } from "../../../model/table/Contents.ts"
 import { isSame, type Key } from "../../../model/table/Key.ts"
 import { type IndexKeys, lentRows, noKeys, Row } from "../../../model/table/Rows.ts"
-import type { IsOver } from "../slice.ts"
+import type { IsOver } from "../run/slice.ts"
 import { apply, type Patch, whole } from "../stored/Patch.ts"
 import { digestOfRow } from "../stored/Stored.ts"
 import * as Keys from "./keys.ts"

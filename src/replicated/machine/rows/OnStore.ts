@@ -13,7 +13,7 @@ import { type Contents, duplicatesIn, type Entry, InHeap, order } from "../../..
 import { all, compare, type Cursor, type Key, type Span, spanOf } from "../../../model/table/Key.ts"
 import { keptTooLong, merged, type Row, type Rows } from "../../../model/table/Rows.ts"
 import type { Visit } from "../../../model/table/tree.ts"
-import { type IsOver, untimed } from "../slice.ts"
+import { type IsOver, untimed } from "../run/slice.ts"
 import type { Base, Change, Progress } from "./Base.ts"
 import * as Keys from "./keys.ts"
 import { type IsPinned, pinning } from "./pinning.ts"

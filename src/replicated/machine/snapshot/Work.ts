@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { type IsOver, untimed } from "../slice.ts"
+import { type IsOver, untimed } from "../run/slice.ts"
 
 /** After each step it yields what the step has cost, as the characters of JSON that take as long to write or read. */
 export type Work<A> = Generator<number, A, void>

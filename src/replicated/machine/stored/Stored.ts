@@ -10,7 +10,7 @@ import { isObject } from "../../../model/storable/freeze.ts"
 import { partAt } from "../../../model/storable/Storable.ts"
 import { textOf } from "../../../model/table/Key.ts"
 import { type Row, Rows, type Stored, type StoredFields } from "../../../model/table/Rows.ts"
-import * as Differences from "../differences.ts"
+import * as Differences from "./differences.ts"
 
 /** The only field of an object that stands for a value whose transformation was left out; see `Codecs.ts`. */
 export const untransformed = "~untransformed"

@@ -12,8 +12,8 @@ import { type Definition, definitionOf } from "../../../model/table/Definition.t
 import { TableValue } from "../../../model/table/value.ts"
 import type * as SchemaCodec from "../../../runtime/SchemaCodec.ts"
 import { withNamedTypes } from "../commands/stateCodec.ts"
-import * as Exact from "../Exact.ts"
-import { schemaOf } from "../schemaParts.ts"
+import * as Exact from "../service/Exact.ts"
+import { schemaOf } from "../service/schemaParts.ts"
 
 /** A table that every state has: the state itself, or a required field of its structs and classes. */
 export interface Place {

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { digestOf } from "../IdempotencyCache.ts"
+import { digestOf } from "../sessions/IdempotencyCache.ts"
 
 /**
  * The end of the names of a connection's sessions. It tells later leaders too which sessions belong together. Every call

@@ -4,9 +4,9 @@
  * @module
  */
 import { Result } from "effect"
-import type { Isolation, Step } from "../Frame.ts"
-import { TableReads } from "../ReadSet.ts"
-import type { Call } from "../Service.ts"
+import type { Isolation, Step } from "../run/Frame.ts"
+import { TableReads } from "../run/ReadSet.ts"
+import type { Call } from "../service/Service.ts"
 import type { ServiceInstance } from "../ServiceInstance.ts"
 import { diff } from "../stored/Patch.ts"
 import { type Place, tableAt } from "./Layout.ts"

@@ -6,7 +6,7 @@
 import { Option, Schema } from "effect"
 import { once } from "../../../internal/memoize.ts"
 import { Cursor } from "../../../model/table/Key.ts"
-import { DueRow } from "../DueRows.ts"
+import { DueRow } from "../due/DueRows.ts"
 import type { ServiceInstance } from "../ServiceInstance.ts"
 
 /**

@@ -5,7 +5,7 @@
  * @module
  */
 import { Effect, Exit } from "effect"
-import * as ClusterVersion from "../../machine/ClusterVersion.ts"
+import * as ClusterVersion from "../../machine/log/ClusterVersion.ts"
 import * as Limits from "../../machine/limits.ts"
 import type { StateMachine } from "../../machine/StateMachine.ts"
 import { safeLength } from "../../wire/signed.ts"

@@ -15,9 +15,9 @@ import { Attested, noResponses, type Relay, safeLength, statements, type Submit 
 import { isLast } from "../../wire/watches.ts"
 import type { Core } from "../core.ts"
 import { maxRepliesLength, maxWatches, maxWatchesLength } from "../limits.ts"
-import type { SharedRoom } from "../SharedRoom.ts"
-import type { CallTimer } from "../TrafficMeter.ts"
-import type { Watcher } from "../Watches.ts"
+import type { SharedRoom } from "../space/SharedRoom.ts"
+import type { CallTimer } from "../reports/TrafficMeter.ts"
+import type { Watcher } from "../reads/Watches.ts"
 import {
   type Bundles,
   lengthPerValue,

@@ -15,10 +15,10 @@ import { invariant } from "../../../internal/invariant.ts"
 import { NodeId } from "../../../model/NodeId.ts"
 import type { Slot } from "../../../model/Slot.ts"
 import type { BatchDigest } from "../../machine/commands/results.ts"
-import { UnsupportedEntry } from "../../machine/UnsupportedEntry.ts"
+import { UnsupportedEntry } from "../../machine/log/UnsupportedEntry.ts"
 import { type Response, Unknown } from "../../wire/messages.ts"
 import type { Core } from "../core.ts"
-import type { Respond } from "../Requester.ts"
+import type { Respond } from "../admission/Requester.ts"
 import { askEveryMs, cureOfMinority, seeManual, sleep, type Witnesses } from "./Witnesses.ts"
 
 /** The field that a command has besides its batch. Older versions ignore it. Batches are counted from 1. */

@@ -6,14 +6,14 @@
  */
 import { InFlight } from "../../../internal/InFlight.ts"
 import type { Batch, Call } from "../../machine/Batch.ts"
-import { withCommands, withWriteSets } from "../../machine/ClusterVersion.ts"
+import { withCommands, withWriteSets } from "../../machine/log/ClusterVersion.ts"
 import { unconvertibleIn } from "../../machine/commands/conversion.ts"
 import { toBatch, toCommand } from "../../machine/commands/packing.ts"
 import type { Evaluation } from "../../machine/Evaluator.ts"
 import type { Core } from "../core.ts"
 import type { Engine, EngineEvents, Refusal } from "../Engine.ts"
 import { type Draft, outcomeOf, type Request, type RequestQueue, type Unanswered, unknown } from "../RequestQueue.ts"
-import type { CommonRules, CommonServices } from "../versions.ts"
+import type { CommonRules, CommonServices } from "../peers/versions.ts"
 import { CommonCalls } from "./CommonCalls.ts"
 import { runCommands, type RunnerParts } from "./runCommands.ts"
 

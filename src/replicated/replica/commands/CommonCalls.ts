@@ -7,10 +7,10 @@
 import type { NodeId } from "../../../model/NodeId.ts"
 import * as View from "../../../model/View.ts"
 import type { Call } from "../../machine/Batch.ts"
-import * as Catalogs from "../../machine/catalog.ts"
+import * as Catalogs from "../../machine/service/catalog.ts"
 import type { Catalog } from "../../wire/Status.ts"
 import type { Refusal } from "../Engine.ts"
-import type { CommonServices, Heard } from "../versions.ts"
+import type { CommonServices, Heard } from "../peers/versions.ts"
 
 /** Calls wait so long for the catalog of a member. If it has failed since it connected, it must not hold them up. */
 const catalogTimeoutMs = 5000

@@ -13,11 +13,11 @@ import type { Slot } from "../../../model/Slot.ts"
 import type { Snapshot } from "../../../protocols/ReplicatedLog.ts"
 import type { BatchResult, ResultLog } from "../../machine/commands/results.ts"
 import type { Checkpoint, Digests } from "../../wire/Status.ts"
-import { Compactor, type CompactorParts } from "../Compactor.ts"
+import { Compactor, type CompactorParts } from "../space/Compactor.ts"
 import type { Core } from "../core.ts"
-import { Checkpoints, sharedEnds } from "../divergence.ts"
-import type { TextSize } from "../MemoryBudget.ts"
-import type { Peer } from "../PeerMonitor.ts"
+import { Checkpoints, sharedEnds } from "../peers/divergence.ts"
+import type { TextSize } from "../space/MemoryBudget.ts"
+import type { Peer } from "../peers/PeerMonitor.ts"
 
 interface Dependencies extends Pick<Core, "log" | "machine" | "origin" | "results" | "timers"> {
   readonly members: number

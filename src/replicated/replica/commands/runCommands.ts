@@ -11,10 +11,10 @@ import type { CommandEvaluator } from "../../machine/commands/CommandEvaluator.t
 import type { toBatch } from "../../machine/commands/packing.ts"
 import * as Results from "../../machine/commands/results.ts"
 import type { Evaluation } from "../../machine/Evaluator.ts"
-import type { Compactor } from "../Compactor.ts"
+import type { Compactor } from "../space/Compactor.ts"
 import type { Core } from "../core.ts"
 import type { Interpreter } from "../Engine.ts"
-import { bytesIn } from "../MemoryBudget.ts"
+import { bytesIn } from "../space/MemoryBudget.ts"
 
 /** The parts that hear of batches. */
 export interface RunnerParts extends Pick<Core, "log" | "machine" | "budget" | "backlogs" | "results"> {

@@ -6,10 +6,10 @@
  */
 import { Array as Arr } from "effect"
 import { knobs } from "../../../internal/knobs.ts"
-import { bookkeeping } from "../../machine/Runnable.ts"
+import { bookkeeping } from "../../machine/run/Runnable.ts"
 import type { Core } from "../core.ts"
-import type { LongAnswers } from "../LongAnswers.ts"
-import type { Queries, Query, Reading } from "../Queries.ts"
+import type { LongAnswers } from "../reads/LongAnswers.ts"
+import type { Queries, Query, Reading } from "../reads/Queries.ts"
 import { Backlog, type Item } from "../turns/Backlog.ts"
 import type { LongReads } from "../turns/LongReads.ts"
 import { restMs, sliceMs } from "../turns/Turns.ts"

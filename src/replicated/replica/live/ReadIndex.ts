@@ -4,7 +4,7 @@
  * @module
  */
 import { IntervalTree } from "../../../internal/IntervalTree.ts"
-import { type Reads, type Version, versionOf, visitChanges } from "../../machine/ReadSet.ts"
+import { type Reads, type Version, versionOf, visitChanges } from "../../machine/run/ReadSet.ts"
 import type { ServiceInstance } from "../../machine/ServiceInstance.ts"
 
 /** A service that somebody has read. Invariant: it has readers, and none of its trees is empty. */

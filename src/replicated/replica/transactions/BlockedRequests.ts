@@ -8,7 +8,7 @@ import type { Lock } from "../../machine/transactions/locks.ts"
 import { isWaiting, type Late } from "../../machine/transactions/Scheduler.ts"
 import { nameOfJob } from "../../machine/transactions/Waiters.ts"
 import { type Outcome, type RequestQueue, type Resolve, unknown } from "../RequestQueue.ts"
-import type { Queries, Query, Reading } from "../Queries.ts"
+import type { Queries, Query, Reading } from "../reads/Queries.ts"
 
 /** A linearizable read, once the replica is up to date. */
 export interface BlockableRead {

@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { bookkeeping, crowdOf, type Runnable } from "../../machine/Runnable.ts"
+import { bookkeeping, crowdOf, type Runnable } from "../../machine/run/Runnable.ts"
 import { lightMs } from "./Costs.ts"
 import { Crowds } from "./Crowds.ts"
 import { FairQueue, type Lane } from "./FairQueue.ts"

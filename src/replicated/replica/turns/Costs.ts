@@ -8,7 +8,7 @@
  * @module
  */
 import { Recent } from "../../../internal/Recent.ts"
-import type { Runnable } from "../../machine/Runnable.ts"
+import type { Runnable } from "../../machine/run/Runnable.ts"
 
 /** A run that takes this long is slow. */
 export const slowMs = 25

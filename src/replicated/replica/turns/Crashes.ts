@@ -8,7 +8,7 @@
  * @module
  */
 import { ofText } from "../../../model/hash.ts"
-import { Overrun, type Runnable } from "../../machine/Runnable.ts"
+import { Overrun, type Runnable } from "../../machine/run/Runnable.ts"
 
 /** A run, as two hashes: of its procedure with its actor or sender, and of its own name. */
 export interface Note {

@@ -7,7 +7,7 @@
  * @module
  */
 import { Recent } from "../../../internal/Recent.ts"
-import type { Runnable } from "../../machine/Runnable.ts"
+import type { Runnable } from "../../machine/run/Runnable.ts"
 import { togetherMs } from "./times.ts"
 
 /** So many lanes are a crowd. */

@@ -4,7 +4,7 @@
  *
  * @module
  */
-import type { Runnable } from "../../machine/Runnable.ts"
+import type { Runnable } from "../../machine/run/Runnable.ts"
 
 type Row = Pick<Runnable, "procedure" | "isRetry" | "sender" | "cohort">
 

@@ -5,7 +5,7 @@
  */
 import { Option } from "effect"
 import type { Timers } from "../../../internal/time/Timers.ts"
-import { defaultTimeLimitMs } from "../../machine/annotations.ts"
+import { defaultTimeLimitMs } from "../../machine/service/annotations.ts"
 import { shortMs } from "./times.ts"
 
 /** After a stop, a function gets only a short time for this long. */

@@ -8,8 +8,8 @@
  * @module
  */
 import { Recent } from "../../../internal/Recent.ts"
-import type { Notice } from "../../machine/Chain.ts"
-import type { Overrun, Runnable } from "../../machine/Runnable.ts"
+import type { Notice } from "../../machine/log/Chain.ts"
+import type { Overrun, Runnable } from "../../machine/run/Runnable.ts"
 import type { Core } from "../core.ts"
 import { maxOverruns } from "../limits.ts"
 import { sendNotice } from "./notices.ts"

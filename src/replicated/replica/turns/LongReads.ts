@@ -12,9 +12,9 @@
  * @module
  */
 import { Number } from "effect"
-import { defaultTimeLimitMs } from "../../machine/annotations.ts"
-import type { Notice } from "../../machine/Chain.ts"
-import type { Runnable } from "../../machine/Runnable.ts"
+import { defaultTimeLimitMs } from "../../machine/service/annotations.ts"
+import type { Notice } from "../../machine/log/Chain.ts"
+import type { Runnable } from "../../machine/run/Runnable.ts"
 import type { Core } from "../core.ts"
 import { sendNotice } from "./notices.ts"
 import type { Stop } from "./Overruns.ts"

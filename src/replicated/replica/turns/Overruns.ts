@@ -10,8 +10,8 @@
  * @module
  */
 import { Recent } from "../../../internal/Recent.ts"
-import { CutShort, type Overrun, type Runnable } from "../../machine/Runnable.ts"
-import type { Allowance } from "../../machine/Service.ts"
+import { CutShort, type Overrun, type Runnable } from "../../machine/run/Runnable.ts"
+import type { Allowance } from "../../machine/service/Service.ts"
 import type { LongRun } from "../../machine/WriteSet.ts"
 import { maxOverruns } from "../limits.ts"
 import { type Costs, type Named, slowMs } from "./Costs.ts"

@@ -13,7 +13,7 @@
  * @module
  */
 import { Recent } from "../../../internal/Recent.ts"
-import type { Runnable } from "../../machine/Runnable.ts"
+import type { Runnable } from "../../machine/run/Runnable.ts"
 import { maxOverruns } from "../limits.ts"
 import type { Costs } from "./Costs.ts"
 import { Culprits } from "./Culprits.ts"

@@ -7,7 +7,7 @@
  * @module
  */
 import { Recent } from "../../../internal/Recent.ts"
-import type { Runnable } from "../../machine/Runnable.ts"
+import type { Runnable } from "../../machine/run/Runnable.ts"
 import { type Costs, type Named, slowMs, type Standing } from "./Costs.ts"
 
 /** The time limit of a short try. */

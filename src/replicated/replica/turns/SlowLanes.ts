@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { crowdOf, type Runnable } from "../../machine/Runnable.ts"
+import { crowdOf, type Runnable } from "../../machine/run/Runnable.ts"
 import type { Costs, Named } from "./Costs.ts"
 import { type ShortTries, shortTryMs } from "./ShortTries.ts"
 import { togetherMs } from "./times.ts"

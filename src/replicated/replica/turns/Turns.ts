@@ -13,7 +13,7 @@
  */
 import { Number as Num, Record } from "effect"
 import type { Timers } from "../../../internal/time/Timers.ts"
-import type { Runnable } from "../../machine/Runnable.ts"
+import type { Runnable } from "../../machine/run/Runnable.ts"
 import { hasEnded, type LongRun } from "../../machine/WriteSet.ts"
 import { Costs, type Named, slowMs } from "./Costs.ts"
 import { Crashes, type CrashNotes } from "./Crashes.ts"

@@ -4,7 +4,7 @@
  * @module
  */
 import { Duration } from "effect"
-import { CutShort, Overrun, type Runnable } from "../../machine/Runnable.ts"
+import { CutShort, Overrun, type Runnable } from "../../machine/run/Runnable.ts"
 
 const inWords = (ms: number): string => Duration.format(Duration.millis(ms))
 

@@ -6,7 +6,7 @@
 import { ofText } from "../../../model/hash.ts"
 import type { Call } from "../../machine/Batch.ts"
 import type { Run } from "../../machine/Evaluator.ts"
-import type { Runnable } from "../../machine/Runnable.ts"
+import type { Runnable } from "../../machine/run/Runnable.ts"
 import type { LongRun } from "../../machine/WriteSet.ts"
 
 /** Names what is put on probation if a run overruns. */

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { type Notice, toNotice } from "../../machine/Chain.ts"
+import { type Notice, toNotice } from "../../machine/log/Chain.ts"
 import type { Core } from "../core.ts"
 
 const pauseMs = 100

@@ -13,7 +13,7 @@
  */
 import { Hash } from "effect"
 import { knobs } from "../../../internal/knobs.ts"
-import { maxNameLength, type Runnable } from "../../machine/Runnable.ts"
+import { maxNameLength, type Runnable } from "../../machine/run/Runnable.ts"
 import { crowdSize } from "../turns/Crowds.ts"
 import { togetherMs } from "../turns/times.ts"
 

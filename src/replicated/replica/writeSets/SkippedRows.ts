@@ -4,7 +4,7 @@
  *
  * @module
  */
-import type { DueRow } from "../../machine/DueRows.ts"
+import type { DueRow } from "../../machine/due/DueRows.ts"
 import type { Blocker } from "../../machine/transactions/Scheduler.ts"
 
 export class SkippedRows<A extends { readonly row: DueRow }> {

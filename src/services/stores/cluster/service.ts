@@ -6,7 +6,7 @@
  */
 import { Clock, Effect, Iterable, Metric, Record, Struct } from "effect"
 import * as Table from "../../../model/Table.ts"
-import { NonTransactional } from "../../../replicated/machine/annotations.ts"
+import { NonTransactional } from "../../../replicated/machine/service/annotations.ts"
 import * as ReplicatedService from "../../../replicated/ReplicatedService.ts"
 import { foreverMs } from "../../limits.ts"
 import { find, fromReserve, letIn, sweep, whileReserveIsAmple, without } from "../rows.ts"

@@ -7,7 +7,7 @@
 import { Schema } from "effect"
 import * as Rpc from "effect/rpc/Rpc"
 import type * as RpcGroup from "effect/rpc/RpcGroup"
-import { NeedsToken, NonTransactional } from "../../../replicated/machine/annotations.ts"
+import { NeedsToken, NonTransactional } from "../../../replicated/machine/service/annotations.ts"
 import { Purged } from "../admin.ts"
 import * as Admin from "./admin.ts"
 

@@ -6,7 +6,7 @@
 import { Schema } from "effect"
 import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
-import { NonTransactional, ReadOnly } from "../../../replicated/machine/annotations.ts"
+import { NonTransactional, ReadOnly } from "../../../replicated/machine/service/annotations.ts"
 import { maxReasonLength } from "../../limits.ts"
 import { Embedded, Millis } from "../rows.ts"
 import { Job } from "./operators.ts"

@@ -8,7 +8,7 @@
 import { Clock, Effect, Metric, Option, Schema } from "effect"
 import type * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Table from "../../../model/Table.ts"
-import { NonTransactional } from "../../../replicated/machine/annotations.ts"
+import { NonTransactional } from "../../../replicated/machine/service/annotations.ts"
 import * as ReplicatedService from "../../../replicated/ReplicatedService.ts"
 import { freshId } from "../../Leases.ts"
 import { maxGivenUp } from "../../limits.ts"

@@ -7,7 +7,7 @@
 import { Clock, Effect, Option, Record, Schema } from "effect"
 import { violated } from "../../../internal/invariant.ts"
 import * as Table from "../../../model/Table.ts"
-import { NonTransactional } from "../../../replicated/machine/annotations.ts"
+import { NonTransactional } from "../../../replicated/machine/service/annotations.ts"
 import * as ReplicatedService from "../../../replicated/ReplicatedService.ts"
 import { freshId } from "../../Leases.ts"
 import { find, fitting, fromReserve, keyOf, letIn, whileReserveIsAmple } from "../rows.ts"

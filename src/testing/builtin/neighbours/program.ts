@@ -9,7 +9,7 @@ import { Rpc, RpcGroup } from "effect/rpc"
 import * as Actor from "../../../actors/Actor.ts"
 import * as Job from "../../../actors/Job.ts"
 import * as Table from "../../../model/Table.ts"
-import { defaultTimeLimitMs, ReadOnly, TimeLimit } from "../../../replicated/machine/annotations.ts"
+import { defaultTimeLimitMs, ReadOnly, TimeLimit } from "../../../replicated/machine/service/annotations.ts"
 import * as ReplicatedService from "../../../replicated/ReplicatedService.ts"
 
 /** How an errand travels on: by a message, by a timer, or by a job and its result. */

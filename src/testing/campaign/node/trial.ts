@@ -12,7 +12,7 @@ import {
   type ReplicatedLogService,
 } from "../../../protocols/ReplicatedLog.ts"
 import { make, ReplicatedClient } from "../../../replicated/client/ReplicatedClient.ts"
-import { toPart } from "../../../replicated/machine/Chain.ts"
+import { toPart } from "../../../replicated/machine/log/Chain.ts"
 import { isFounded } from "../../cluster/Site.ts"
 import { Dice } from "../../faults/Dice.ts"
 import { oneOf, pick } from "../chance.ts"

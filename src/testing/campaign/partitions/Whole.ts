@@ -13,11 +13,11 @@ import type { Stored } from "../../../model/table/Rows.ts"
 import { offline } from "../../../replicated/machine/deploy/room.ts"
 import type { MachineState } from "../../../replicated/machine/MachineState.ts"
 import { applyTo, type Change, ofRows } from "../../../replicated/machine/partitions/Page.ts"
-import type { Compiled } from "../../../replicated/machine/Procedure.ts"
+import type { Compiled } from "../../../replicated/machine/service/Procedure.ts"
 import { tablesWithin } from "../../../replicated/machine/stored/moves.ts"
 import { type RowPatch, whole } from "../../../replicated/machine/stored/Patch.ts"
 import { isRows } from "../../../replicated/machine/stored/Stored.ts"
-import { readerOf, StoredState, unused } from "../../../replicated/machine/StoredState.ts"
+import { readerOf, StoredState, unused } from "../../../replicated/machine/stored/StoredState.ts"
 import { valueIn } from "../watchedCluster.ts"
 
 /** A row of an actor as it was written. One that was removed has no `row`. */

@@ -9,7 +9,7 @@ import { resultProcedureOf } from "../../../actors/admin.ts"
 import * as Outbox from "../../../actors/Outbox.ts"
 import type { State } from "../../../actors/Type.ts"
 import type { Procedure } from "../../../replicated/client/calls.ts"
-import { keysOf } from "../../../replicated/machine/annotations.ts"
+import { keysOf } from "../../../replicated/machine/service/annotations.ts"
 import type { Dice } from "../../faults/Dice.ts"
 import type { Replay } from "./audit/Replay.ts"
 

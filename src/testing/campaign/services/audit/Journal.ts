@@ -7,7 +7,7 @@
 import type { Clock } from "effect"
 import { messageOf } from "../../../../internal/messageOf.ts"
 import type { Answer, Batch } from "../../../../replicated/machine/Batch.ts"
-import type { Compiled } from "../../../../replicated/machine/Procedure.ts"
+import type { Compiled } from "../../../../replicated/machine/service/Procedure.ts"
 import { StateMachine } from "../../../../replicated/machine/StateMachine.ts"
 import type { Exit } from "../../../../replicated/wire/messages.ts"
 import type { Choices } from "../../../cluster/choices.ts"
