@@ -2,9 +2,10 @@
 import { writeFileSync } from "node:fs"
 import { Effect } from "effect"
 import { expect } from "vitest"
+import { awaitSplit, beginSplit } from "../../src/services/partitions/operator.ts"
 import { synod, temporaryDirectory } from "../cli/program.ts"
-import { asOperator, scenario, startTwo, succeed } from "./deployment.ts"
-import { fourth, keysIn } from "./fixture.ts"
+import { asOperator, scenario, start, startTwo, succeed, synod as inProcess } from "./deployment.ts"
+import { Account, accounts, first, fourth, keysIn, third } from "./fixture.ts"
 
 const exported = (...flags: ReadonlyArray<string>) => Effect.promise(() => synod("export", "Purse.actors", ...flags))
 
@@ -32,4 +33,23 @@ scenario("an import puts each row at its owner, and an export gives them all bac
   }
   expect((yield* ask(`Purse/version?after=${version}`)).version).toBeGreaterThan(version)
   expect((yield* ask("Purse.actors/rows")).rows).toHaveLength(49)
+})
+
+scenario("an import says how many of its rows belong to actors that do not exist", function* () {
+  const services = [accounts()]
+  const [zero, one] = [yield* start("zero", {}, services), yield* start("one", { partition: 1 }, services)]
+  yield* awaitSplit(zero.client, yield* beginSplit(zero.client, one.client))
+  const account = yield* Effect.provide(Account.client, zero.context)
+  const importLines = (number: number) => {
+    const file = `${temporaryDirectory()}/lines.csv`
+    writeFileSync(file, `actor,number,text\n${[first, third, fourth].map((key) => `${key},${number},hi\n`).join("")}`)
+    return inProcess("import", "Account.lines", file, ...zero.flags)
+  }
+  yield* account(third).Add({ amount: 1 })
+  expect(yield* importLines(1)).toMatchObject({
+    code: 0,
+    err: expect.stringMatching(`actors of 2 rows do not exist yet, such as "${first}".*into Account.actors`),
+  })
+  yield* Effect.forEach([first, fourth], (key) => account(key).Add({ amount: 1 }))
+  expect(yield* importLines(2)).toMatchObject({ code: 0, err: "" })
 })

@@ -19,6 +19,7 @@ import { bytesOf } from "../pipes.ts"
 import type { Contents, Entry, Fault } from "./Fault.ts"
 import { maxFaults } from "./limits.ts"
 import { open, type Reading } from "./open.ts"
+import { warnOfMissingActors } from "./owners.ts"
 import { Pace } from "./Pace.ts"
 import { Plan } from "./Plan.ts"
 import { progressOf } from "./progress.ts"
@@ -175,8 +176,11 @@ const inWords = ({ inserted, ...others }: Written): string =>
     ),
   ].join(", ")
 
+/** Looks at the new and changed rows of a table, after they are written. */
+type Review<R> = (table: string, entries: Iterable<Entry>) => Effect.Effect<void, never, R>
+
 /** Imports a file, and prints what has become of its rows. */
-export const into = Effect.fnUntraced(function* (table: Target, options: Options) {
+export const into = Effect.fnUntraced(function* <R = never>(table: Target, options: Options, review?: Review<R>) {
   const [{ name, schema }, { isDryRun, mode }] = [yield* table.describe, options]
   // A protected table says so before the file is read.
   yield* table.check({ rows: [], mode })
@@ -186,8 +190,9 @@ export const into = Effect.fnUntraced(function* (table: Target, options: Options
     { table: name, isDryRun, ...counts },
     isDryRun ? `Dry run, so nothing has changed. ${name} would have ${inWords(counts)}` : `${name}: ${inWords(counts)}`,
   )
+  if (review !== undefined) yield* review(name, plan.scratch.entries)
 }, Effect.scoped)
 
 /** Imports a file into the cluster's table of this name, and prints what has become of its rows. */
 export const intoCluster = (name: string, options: Options) =>
-  Effect.flatMap(Rows.open(name), (table) => into(table, options))
+  Effect.flatMap(Rows.open(name), (table) => into(table, options, warnOfMissingActors))
