@@ -77,9 +77,9 @@ it("neither a node nor synod kv loads what only tables or certificates need", ()
 })
 
 it("a node with actors, and its preflight, load the parser and the inspector only for a partition key that is a function", () => {
-  const loaded = loadedBy("src/mod.ts", "src/cli/serve.ts", "src/serve/partitions/node.ts", "src/cli/preflight.ts")
+  const loaded = loadedBy("src/mod.ts", "src/cli/serve.ts", "src/partitions/node/parts.ts", "src/cli/preflight.ts")
   expect(loaded(/acorn|closure|inspector/)).toEqual([])
-  expect(loadedBy("src/services/partitions/fingerprint.ts")(/acorn|closure/)).toHaveLength(2)
+  expect(loadedBy("src/partitions/keys/fingerprint.ts")(/acorn|closure/)).toHaveLength(2)
 })
 
 it("a node loads Effect's HTTP server only for routes or requests that need it", () => {
@@ -93,8 +93,8 @@ it("the program names at its start every package that a node loads lazily (src/c
     "src/cli/command/ending.ts",
     "src/cli/serve.ts",
     "src/serve/ownRouter.ts",
-    "src/serve/partitions/node.ts",
-    "src/services/partitions/fingerprint.ts",
+    "src/partitions/node/parts.ts",
+    "src/partitions/keys/fingerprint.ts",
     "src/services/http/procedures.ts",
     "src/serve/observability/gauges.ts",
   ]

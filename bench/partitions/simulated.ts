@@ -13,7 +13,7 @@ import { make, ReplicatedClient } from "../../src/replicated/client/ReplicatedCl
 import { StateMachine } from "../../src/replicated/machine/StateMachine.ts"
 import { tablesWithin } from "../../src/replicated/machine/stored/moves.ts"
 import { Machine } from "../../src/replicated/replica/core.ts"
-import { awaitSplit, beginSplit } from "../../src/services/partitions/operator.ts"
+import { awaitSplit, beginSplit } from "../../src/partitions/operator/splits.ts"
 import * as Site from "../../src/testing/cluster/Site.ts"
 import { at } from "../../src/testing/compare/at.ts"
 import { Simulation } from "../../src/testing/simulation/mod.ts"

@@ -22,7 +22,7 @@ import {
   Letter,
   Receipt,
   type Sent,
-} from "../services/partitions/letters.ts"
+} from "../partitions/letters.ts"
 import * as Holds from "./holds.ts"
 import * as limits from "./limits.ts"
 import type { Now } from "./Now.ts"

@@ -100,6 +100,16 @@ const forms = {
 
 const standardRetry = Schedule.upTo(Schedule.exponential("1 second"), { times: 10 })
 
+const checkConcurrency = (name: string, concurrency: number): void => {
+  if (Number.isSafeInteger(concurrency) && concurrency >= 1) return
+  throw new TypeError(`"concurrency" of the job "${name}" is ${concurrency}; use a whole number from 1 to 2 ** 53 - 1`)
+}
+
+const migrationsIn = (name: string, { migrations = [] }: Pick<Options<never, never, never, never>, "migrations">) => {
+  checkMigrations(`the job "${name}"`, migrations)
+  return new PayloadMigrations(migrations)
+}
+
 /** Defines a job. Its name must be unique in the program. */
 export const make = <const Name extends string, Payload, E, Success = void, Error = never>(
   name: Name,
@@ -110,18 +120,12 @@ export const make = <const Name extends string, Payload, E, Success = void, Erro
   if (![payload, success, error].every(Schema.isSchema)) {
     throw new TypeError(`"payload", "success" and "error" of the job "${name}" must be Schemas; use Schema.Struct`)
   }
-  if (!Number.isSafeInteger(concurrency) || concurrency < 1) {
-    throw new TypeError(
-      `"concurrency" of the job "${name}" is ${concurrency}; use a whole number from 1 to 2 ** 53 - 1`,
-    )
-  }
+  checkConcurrency(name, concurrency)
   const timeout = Duration.fromInputUnsafe(options.timeout ?? "1 minute")
   if (!Duration.isPositive(timeout)) throw new TypeError(`"timeout" of the job "${name}" must be positive`)
   const problem = problemWithSchedule(retry)
   if (problem !== undefined) throw new TypeError(`"retry" of the job "${name}" ${problem}`)
-  const { migrations: steps = [] } = options
-  checkMigrations(`the job "${name}"`, steps)
-  const migrations = new PayloadMigrations(steps)
+  const migrations = migrationsIn(name, options)
   const ended: Schema.Top = Schema.Result(success, failureOf(options.error))
   // Without a Schema, `Success` and `Error` have their defaults.
   const result = ended as JobTypes<Name, Payload, Success, Error>["result"]

@@ -18,7 +18,7 @@ import { Provided, withoutMarks } from "../replicated/machine/callers/Provided.t
 import type { ProvidedByKey } from "../replicated/machine/service/Service.ts"
 import type { Any, Call } from "../replicated/ReplicatedService.ts"
 import * as SchemaCodec from "../runtime/SchemaCodec.ts"
-import type { Channel } from "../services/partitions/letters.ts"
+import type { Channel } from "../partitions/letters.ts"
 import { resultProcedureOf } from "./admin.ts"
 import * as Channels from "./Channels.ts"
 import type { Contract } from "./contract.ts"

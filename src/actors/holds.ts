@@ -14,7 +14,7 @@
  */
 import { knobs } from "../internal/knobs.ts"
 import * as Table from "../model/Table.ts"
-import type { Hold } from "../services/partitions/letters.ts"
+import type { Hold } from "../partitions/letters.ts"
 import * as limits from "./limits.ts"
 import * as Outbox from "./Outbox.ts"
 import { fitsCommonRoom, inWords, Tier, tierOf } from "./Room.ts"

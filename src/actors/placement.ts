@@ -15,7 +15,7 @@ import {
   type Identity,
   type Pinned,
   type Placement,
-} from "../replicated/machine/partitions/Placement.ts"
+} from "../replicated/machine/service/Placement.ts"
 import { isRows } from "../replicated/machine/stored/Stored.ts"
 import type { Contract } from "./contract.ts"
 import { sampledKeys } from "./limits.ts"
@@ -99,6 +99,7 @@ export const placementOf = (contract: Contract): Placement => {
       ),
     bucketOfRow: ([table, inner], key, row) => table === "system" ? ofSystem(inner, partsOf(key), row) : ofOwnRow(key),
     bucketAt: ([table], key) => table === "system" ? undefined : ofOwnRow(key),
+    counted: { actors: ["actors"], outgoingMessages: ["system", "letters"] },
     sampleKeys: (state) => {
       const [actors, found] = [partAt(state, ["actors"]), madeUpKeys(keys)]
       if (isRows(actors, "Table")) {

@@ -10,7 +10,7 @@ import { hasFixedMembers, maxLiars, toleratesByzantine } from "../protocols/Clai
 import type { LogProtocol } from "../protocols/log/LogProtocol.ts"
 import { builtIn } from "../serve/protocols.ts"
 import { publicName, readPublic } from "../serve/settings/keyFiles.ts"
-import { noPartitions } from "../services/partitions/contract.ts"
+import { noPartitions } from "../partitions/contract.ts"
 import { namesOf } from "../testing/chaos/Addresses.ts"
 import { format, type Options as Chaos, run, serviceNames } from "../testing/chaos/Chaos.ts"
 import { scenarioNamed } from "./chaosService.ts"

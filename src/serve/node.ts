@@ -16,7 +16,6 @@ import * as Transport from "../replicated/client/Transport.ts"
 import * as Catalogs from "../replicated/machine/service/catalog.ts"
 import { Replica, ReplicatedClient } from "../replicated/mod.ts"
 import { problemWithServices } from "../replicated/replica/commands/manyLeaders.ts"
-import { LocalPartition } from "../replicated/replica/LocalPartition.ts"
 import { HostCommand, Isolation, TakesJobs } from "../services/workers.ts"
 import { SqliteDisk } from "../storage/sqlite/serve.ts"
 import { Storage } from "../storage/Storage.ts"
@@ -167,13 +166,21 @@ export const RouterModule: Context.Reference<Effect.Effect<Router>> = Context.Re
   { defaultValue: () => lazy<Router>(() => import("./ownRouter.ts" satisfies string)) },
 )
 
-type Partitions = typeof import("./partitions/node.ts")
+type Partitions = typeof import("../partitions/node/parts.ts")
 
 /** Loads the code of partitions, in the same way. */
 export const PartitionsModule: Context.Reference<Effect.Effect<Partitions>> = Context.Reference(
   "@synod/synod/serve/PartitionsModule",
-  { defaultValue: () => lazy<Partitions>(() => import("./partitions/node.ts" satisfies string)) },
+  { defaultValue: () => lazy<Partitions>(() => import("../partitions/node/parts.ts" satisfies string)) },
 )
+
+/** The node's work for its partition. */
+const tasksOf = ({ run }: Partitions, services: Services, { secret, token }: Settings) =>
+  Layer.effectDiscard(
+    Members.use(({ book, identity, self }) =>
+      run(services, { id: self.id, clusterId: () => identity().id, view: () => book.view, secret, token })
+    ),
+  )
 
 /** The author's routes. */
 export const routesOf = (options: Options, deferred: DeferredClient) =>
@@ -195,11 +202,10 @@ const isolationOf = Effect.fnUntraced(function* (reach: Reach, ofChild: Scope.Sc
 })
 
 /** The author's background work. It starts last, and stops first. */
-const singletonsOf = ({ settings, singletons }: Options, reach: Reach) =>
+const singletonsOf = ({ settings, singletons }: Options, reach: Reach, partitions: Partitions | undefined) =>
   singletons === undefined ? Layer.empty : Layer.effectDiscard(Effect.gen(function* () {
-    const { partition } = yield* Replica
     // A campaign that waits in a spare cluster would outlast its own lease.
-    const ready = partition instanceof LocalPartition ? partition.hasBuckets : undefined
+    const ready = partitions?.localOf(yield* Replica)?.hasBuckets
     const ofChild = yield* Scope.fork(yield* Effect.scope)
     const isolation = (yield* HostCommand) === "serve" ? yield* isolationOf(reach, ofChild) : undefined
     yield* runSingletons(singletons, settings.node, ready).pipe(
@@ -235,9 +241,9 @@ export const layer = (options: Options, fixed?: LogProtocol) =>
     const all = partitions ? [...options.services, partitions.PartitionsServer] : options.services
     const services = yield* buildMiddleware(settings.node, all, deferred)
     const routes = yield* routesOf(options, deferred)
-    return singletonsOf(options, reach).pipe(
+    return singletonsOf(options, reach, partitions).pipe(
       Layer.provide(clients),
-      Layer.provide(Layer.effectDiscard(partitions?.run(services, settings) ?? Effect.void)),
+      Layer.provide(partitions === undefined ? Layer.empty : tasksOf(partitions, services, settings)),
       Layer.provide([Layer.succeed(OwnRoutes, routes), Layer.succeed(NodeServices, options.services)]),
       Layer.provide(deferred.connect),
       Layer.provideMerge(clientOf(settings, reach, isFixed)),

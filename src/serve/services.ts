@@ -4,7 +4,7 @@
  * @module
  */
 import { Context, Predicate } from "effect"
-import { placementOf } from "../replicated/machine/partitions/Placement.ts"
+import { placementOf } from "../replicated/machine/service/Placement.ts"
 import type { ReplicatedService } from "../replicated/mod.ts"
 import { Election } from "../services/election/mod.ts"
 import { ProcessGroups } from "../services/groups/service.ts"

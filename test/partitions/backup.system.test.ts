@@ -6,9 +6,9 @@ import { expect } from "vitest"
 import { Transaction } from "@synod/synod"
 import { each } from "../../src/replicated/client/partitions/each.ts"
 import * as Rows from "../../src/replicated/client/Rows.ts"
-import { placementOf } from "../../src/replicated/machine/partitions/Placement.ts"
-import { awaitSplit, beginSplit, reportOf } from "../../src/services/partitions/operator.ts"
-import { summaryOf, survey } from "../../src/services/partitions/survey.ts"
+import { placementOf } from "../../src/replicated/machine/service/Placement.ts"
+import { awaitSplit, beginSplit, reportOf } from "../../src/partitions/operator/splits.ts"
+import { summaryOf, survey } from "../../src/partitions/operator/survey.ts"
 import { temporaryDirectory } from "../cli/program.ts"
 import {
   contractWith,

@@ -5,8 +5,8 @@ import { ReplicatedClient } from "@synod/synod"
 import { TestCluster } from "@synod/synod/testing"
 import { NodeId } from "../../src/model/NodeId.ts"
 import { PrimaryBackup } from "../../src/protocols/mod.ts"
-import { preferredLeaders } from "../../src/serve/partitions/balance.ts"
-import { answersOf } from "../../src/services/partitions/survey.ts"
+import { preferredLeaders } from "../../src/partitions/node/balance.ts"
+import { answersOf } from "../../src/partitions/operator/survey.ts"
 import { at, inCluster } from "./fixture.ts"
 
 it.each([

@@ -5,7 +5,7 @@ import { Rpc, RpcGroup } from "effect/rpc"
 import { TestClock } from "effect/testing"
 import { Actor, TimeLimit } from "@synod/synod"
 import { busyFor } from "@synod/synod/testing"
-import { closeIn } from "../../src/serve/partitions/split.ts"
+import { closeIn } from "../../src/partitions/node/split.ts"
 import { first, fourth, inCluster, split, third } from "./fixture.ts"
 
 /** A copy that sends 1,000 rows a second, while a writer keeps so many changed. */

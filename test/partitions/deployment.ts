@@ -7,7 +7,7 @@ import { Actor, type Migration, ReadOnly, ReplicatedClient, WebSocketClient } fr
 import { run } from "../../src/cli/command.ts"
 import { Extensions } from "../../src/cli/Extensions.ts"
 import type { Services } from "../../src/serve/services.ts"
-import { awaitSplit, beginSplit } from "../../src/services/partitions/operator.ts"
+import { awaitSplit, beginSplit } from "../../src/partitions/operator/splits.ts"
 import { command, platform } from "../cli/inProcess.ts"
 import { freePorts, temporaryDirectory } from "../cli/program.ts"
 import { deployed } from "../serve/fixture.ts"

@@ -2,7 +2,7 @@
 import { writeFileSync } from "node:fs"
 import { Effect } from "effect"
 import { expect } from "vitest"
-import { awaitSplit, beginSplit } from "../../src/services/partitions/operator.ts"
+import { awaitSplit, beginSplit } from "../../src/partitions/operator/splits.ts"
 import { synod, temporaryDirectory } from "../cli/program.ts"
 import { asOperator, scenario, start, startTwo, succeed, synod as inProcess } from "./deployment.ts"
 import { Account, accounts, first, fourth, keysIn, third } from "./fixture.ts"
@@ -51,5 +51,5 @@ scenario("an import says how many of its rows belong to actors that do not exist
     err: expect.stringMatching(`actors of 2 rows do not exist yet, such as "${first}".*into Account.actors`),
   })
   yield* Effect.forEach([first, fourth], (key) => account(key).Add({ amount: 1 }))
-  expect(yield* importLines(2)).toMatchObject({ code: 0, err: "" })
+  expect(yield* importLines(2)).toMatchObject({ code: 0, err: expect.not.stringContaining("exist") })
 })

@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto"
 import { Effect, Random, Result, Schema } from "effect"
 import { expect, it } from "vitest"
-import { pinnedOf } from "../../src/services/partitions/fingerprint.ts"
+import { pinnedOf } from "../../src/partitions/keys/fingerprint.ts"
 import * as Escape from "../../src/internal/escape.ts"
 import { Dice } from "../../src/testing/faults/Dice.ts"
 

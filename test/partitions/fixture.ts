@@ -5,7 +5,7 @@ import { Rpc, RpcGroup } from "effect/rpc"
 import { Actor, Internal, Job, ReadOnly, ReplicatedClient, Table } from "@synod/synod"
 import { TestCluster, type TestClusterOptions } from "@synod/synod/testing"
 import { bucketOf } from "../../src/model/Partition.ts"
-import { reportOf } from "../../src/services/partitions/operator.ts"
+import { reportOf } from "../../src/partitions/operator/splits.ts"
 
 const Line = Schema.Struct({ number: Schema.Int, text: Schema.String })
 const text = Schema.String

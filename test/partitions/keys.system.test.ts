@@ -7,11 +7,11 @@ import { onTestFinished, vi } from "vitest"
 import { Actor } from "@synod/synod"
 import { TestCluster } from "@synod/synod/testing"
 import { ActorKeys } from "../../src/model/ActorKey.ts"
-import { LocalPartition } from "../../src/replicated/replica/LocalPartition.ts"
+import { LocalPartition } from "../../src/partitions/node/LocalPartition.ts"
 import { synod, temporaryDirectory } from "../cli/program.ts"
 import { launch, type Node, purses, scenario, start, succeed, until } from "./deployment.ts"
 import { at, first, fourth, inCluster, keysIn } from "./fixture.ts"
-import { awaitSplit, beginSplit } from "../../src/services/partitions/operator.ts"
+import { awaitSplit, beginSplit } from "../../src/partitions/operator/splits.ts"
 
 const key = Schema.Struct({
   team: Schema.String,

@@ -5,7 +5,7 @@ import * as Channels from "../../src/actors/Channels.ts"
 import { type Entry, Outbox } from "../../src/actors/Outbox.ts"
 import { knobs } from "../../src/internal/knobs.ts"
 import * as Table from "../../src/model/Table.ts"
-import { faultsOf } from "../../src/services/partitions/resume.ts"
+import { faultsOf } from "../../src/partitions/operator/resume.ts"
 
 const [channel, all] = [{ source: 1, target: 200 }, { from: 0, to: 256 }]
 

@@ -6,8 +6,8 @@ import { NodeId } from "../../src/model/NodeId.ts"
 import { tableAt } from "../../src/replicated/client/RemoteTable.ts"
 import * as Rows from "../../src/replicated/client/Rows.ts"
 import { notOwned, type Selection } from "../../src/replicated/wire/rows.ts"
-import { Partitions } from "../../src/services/partitions/contract.ts"
-import { identify } from "../../src/services/partitions/operator.ts"
+import { Partitions } from "../../src/partitions/contract.ts"
+import { identify } from "../../src/partitions/operator/splits.ts"
 import { Account, at, crashAll, first, fourth, inCluster, keysIn, split, third } from "./fixture.ts"
 
 const lineOf = (actor: string, text = "hello") => ({ actor, number: 0, text })

@@ -6,12 +6,12 @@ import { onTestFinished } from "vitest"
 import { Actor, Live, Migration, ReplicatedClient, Table, Transaction } from "@synod/synod"
 import { busyFor, TestCluster } from "@synod/synod/testing"
 import { knobs } from "../../src/internal/knobs.ts"
-import { Transfer } from "../../src/replicated/machine/partitions/Transfer.ts"
+import { Transfer } from "../../src/partitions/machine/Transfer.ts"
 import { TableInfo } from "../../src/replicated/wire/rows.ts"
 import type { Services } from "../../src/serve/services.ts"
-import { Partitions } from "../../src/services/partitions/contract.ts"
-import { contractOf } from "../../src/services/partitions/letters.ts"
-import { beginSplit, clientOf } from "../../src/services/partitions/operator.ts"
+import { Partitions } from "../../src/partitions/contract.ts"
+import { contractOf } from "../../src/partitions/letters.ts"
+import { beginSplit, clientOf } from "../../src/partitions/operator/splits.ts"
 import {
   Account,
   accounts,

@@ -10,7 +10,7 @@ const contracts = ["role", "model", "network", "storage", "runtime", "internal/t
 const protocols = ["protocols", "detector role", "protocol interfaces", "protocol layers", ...contracts]
 
 const wings = ["wire", "machine", "replica", "client", "server"].map((wing) => `replicated/${wing}`)
-const services = ["services", "replicated", ...wings]
+const services = ["services", "partitions", "replicated", ...wings]
 
 const tools = (...names: ReadonlyArray<string>) => names.map((name) => `testing/${name}`)
 
@@ -105,7 +105,8 @@ export const rooms: ReadonlyArray<Room> = [
   room("replicated/server", ["replicated/replica", "replicated/wire", ...contracts]),
   room("replicated", wings),
   room("atom", ["replicated/client", "model"]),
-  room("services", [...services, ...protocols, "encodings", "closures"]),
+  room("partitions", ["replicated", ...wings, ...protocols, "encodings", "closures"]),
+  room("services", [...services, ...protocols, "encodings"]),
   room("actors", [
     "effect",
     ...services,

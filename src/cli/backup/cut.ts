@@ -1,13 +1,13 @@
 /**
- * Downloads backups of all partitions that fit together. src/services/partitions/README.md says why they do.
+ * Downloads backups of all partitions that fit together. src/partitions/README.md says why they do.
  *
  * @module
  */
 import { Array as Arr, Effect, Latch, Schedule } from "effect"
 import type { Partition } from "../../model/Partition.ts"
 import { each } from "../../replicated/client/partitions/each.ts"
-import { Partitions } from "../../services/partitions/contract.ts"
-import { abortSlowTransactions } from "../../services/partitions/transactions.ts"
+import { Partitions } from "../../partitions/contract.ts"
+import { abortSlowTransactions } from "../../partitions/operator/transactions.ts"
 import { type DownloadOptions, NoBackup, type Source, sourcesOf } from "../backup.ts"
 import { type ClusterAccess, readAuthority } from "../cluster.ts"
 import { allPartitions, atPartition } from "../deployment.ts"

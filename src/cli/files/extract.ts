@@ -11,6 +11,7 @@ import type { RowStores } from "../../model/RowStore.ts"
 import { partAt } from "../../model/storable/Storable.ts"
 import { compare, type Key } from "../../model/table/Key.ts"
 import { Rows, type Stored } from "../../model/table/Rows.ts"
+import { partitionOf } from "../../partitions/machine/PartitionState.ts"
 import type { Decided } from "../../protocols/log/Engine.ts"
 import { replay } from "../../replicated/machine/deploy/preflight.ts"
 import { storedStateOf } from "../../replicated/machine/deploy/Upkeep.ts"
@@ -119,8 +120,10 @@ const ownedIn = ({ ownership, services }: StateMachine, rows: Rows, named: Named
 }
 
 /** Services without keys live in the first partition. */
-const mayHold = ({ ownership }: StateMachine, table: string): boolean =>
-  !ownership?.own?.from || ownership.state.samples.some(({ service }) => table.startsWith(`${service}.`))
+const mayHold = (machine: StateMachine, table: string): boolean => {
+  const partition = partitionOf(machine)
+  return !partition?.own?.from || partition.state.samples.some(({ service }) => table.startsWith(`${service}.`))
+}
 
 const shareIn = (machine: StateMachine, table: string, form: Form): Share | undefined => {
   const [{ records }, stored] = [machine, storedIn(machine)]

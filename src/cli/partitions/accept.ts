@@ -6,9 +6,11 @@
 import { Effect } from "effect"
 import { rest } from "../../internal/time/rest.ts"
 import type { Partition } from "../../model/Partition.ts"
-import { checkPlacements } from "../../replicated/machine/deploy/preflight.ts"
+import { checkPlacement } from "../../partitions/machine/checkPlacement.ts"
+import { partitionOf } from "../../partitions/machine/PartitionState.ts"
+import { offlineMachine, replay } from "../../replicated/machine/deploy/preflight.ts"
 import { inSlices } from "../../replicated/replica/core.ts"
-import { PartitionRefused, Partitions } from "../../services/partitions/contract.ts"
+import { PartitionRefused, Partitions } from "../../partitions/contract.ts"
 import { fetchBackup } from "../backup/fetch.ts"
 import { ownProgram, temporaryStores } from "../backup/open.ts"
 import type { ClusterAccess } from "../cluster.ts"
@@ -27,8 +29,16 @@ const tooOld = ({ number }: Partition, problem: string) =>
 const check = Effect.fnUntraced(function* (access: ClusterAccess, partition: Partition) {
   const { decided: { slots, snapshot: { end, parts } } } = yield* fetchBackup({ ...access, partition })
   const snapshot = end === 0 ? undefined : { parts, stores: yield* Effect.orDie(temporaryStores()) }
-  const checked = yield* inSlices(checkPlacements(yield* ownProgram, snapshot, slots.flat()), rest)
-  return checked.map((one) => ({ ...one, partition }))
+  const machine = offlineMachine(yield* ownProgram)
+  yield* inSlices(replay(machine, snapshot, slots.flat()), rest)
+  return yield* Effect.forEach(
+    machine.services.values(),
+    ({ service }) =>
+      Effect.map(
+        inSlices(checkPlacement(machine, partitionOf(machine), service), rest),
+        (checked) => ({ ...checked, partition, service: service.name }),
+      ),
+  )
 }, Effect.scoped)
 
 /** It checks all partitions before it changes any. */

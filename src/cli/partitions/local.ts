@@ -11,7 +11,7 @@ import { writing } from "../../internal/files.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import type { Contact } from "../../model/View.ts"
 import { contactOf, type Member } from "../../serve/settings/Member.ts"
-import { PartitionRefused } from "../../services/partitions/contract.ts"
+import { PartitionRefused } from "../../partitions/contract.ts"
 import { maxStartProcesses } from "../limits.ts"
 
 /** The first port, the nodes per partition, and the partitions that the first start is to make: 1 once it has. */

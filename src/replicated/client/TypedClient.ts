@@ -25,7 +25,7 @@ import {
   ReadOnly,
 } from "../machine/service/annotations.ts"
 import * as Middleware from "../machine/service/Middleware.ts"
-import { routingOf } from "../machine/partitions/Placement.ts"
+import { routingOf } from "../machine/service/Placement.ts"
 import type { Caller } from "../wire/calls.ts"
 import type * as messages from "../wire/messages.ts"
 import { concern, type Position, type Topics } from "../wire/watches.ts"

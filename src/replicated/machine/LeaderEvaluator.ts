@@ -8,7 +8,6 @@ import { Result } from "effect"
 import { violated } from "../../internal/invariant.ts"
 import { messageOf } from "../../internal/messageOf.ts"
 import { lentRows } from "../../model/table/Rows.ts"
-import * as Partitions from "../wire/partitions.ts"
 import * as TransactionWire from "../wire/transactions.ts"
 import type { Answer, Batch, Call, Head, Restoration } from "./Batch.ts"
 import { movesBetween } from "./deploy/room.ts"
@@ -16,11 +15,10 @@ import { isRefusedBy } from "./deploy/trial.ts"
 import { storedStateOf, Upkeep } from "./deploy/Upkeep.ts"
 import { type Due, nothingDue } from "./due/DueWork.ts"
 import { type Evaluation, Evaluator, type Run } from "./Evaluator.ts"
+import type { Ownership } from "./Ownership.ts"
 import type { Frame } from "./run/Frame.ts"
 import { type Located, type MachineState, mustNotWait } from "./MachineState.ts"
 import { inPlace, type Obstacle, refusalFor } from "./Obstacle.ts"
-import { effectsOf } from "./partitions/effects.ts"
-import type { Ownership } from "./partitions/Ownership.ts"
 import { removedFromStore } from "./rows/StoredTables.ts"
 import { CutShort, Overrun } from "./run/Runnable.ts"
 import type { ServiceInstance, ServiceResult } from "./ServiceInstance.ts"
@@ -168,7 +166,7 @@ export class LeaderEvaluator extends Evaluator {
       if (this.runs.length > 0 && state instanceof StoredState) this.changes.push([state, storedStateOf(service)])
     }
     super.commit(results)
-    if (results[0]?.service === this.partitions) this.followOwnership()
+    if (results[0] !== undefined && results[0].service === this.owning?.service) this.followOwnership()
   }
 
   protected override write(write: ClientWrite): void {
@@ -177,8 +175,9 @@ export class LeaderEvaluator extends Evaluator {
   }
 
   protected override execute(entry: Call, seed: number, speculation?: SpeculativeRun): KeptAnswer | Answer {
-    if (entry.service !== Partitions.service) return super.execute(entry, seed, speculation)
-    const planned = Result.try(() => effectsOf(entry, this, this.written))
+    const ownership = entry.service === this.owning?.service.service.name ? this.ownership : undefined
+    if (ownership === undefined) return super.execute(entry, seed, speculation)
+    const planned = Result.try(() => ownership.effectsOf(entry, this, this.written))
     if (Result.isFailure(planned)) return this.unsupported(messageOf(planned.failure))
     const kept = super.execute(entry, seed, speculation)
     if ("_tag" in kept || kept.exit._tag !== "Success") return kept

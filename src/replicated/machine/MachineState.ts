@@ -5,9 +5,9 @@
  */
 import type { Context } from "effect"
 import type * as messages from "../wire/messages.ts"
-import * as Partitions from "../wire/partitions.ts"
 import type { Head, Restoration } from "./Batch.ts"
 import * as ClusterVersion from "./log/ClusterVersion.ts"
+import { type Owner, ownerOf, type Ownership } from "./Ownership.ts"
 import { EntryContext } from "./run/EntryContext.ts"
 import type { Isolation } from "./run/Frame.ts"
 import { IdempotencyCache } from "./sessions/IdempotencyCache.ts"
@@ -15,7 +15,6 @@ import { InnerCalls } from "./run/InnerCalls.ts"
 import { type Limits, standard } from "./limits.ts"
 import type { Obstacle } from "./Obstacle.ts"
 import { procedureOfOperator } from "./operator/procedures.ts"
-import { Ownership } from "./partitions/Ownership.ts"
 import type { Compiled, Procedure } from "./service/Procedure.ts"
 import { type Machine, ServiceInstance, type ServiceResult, type Surroundings } from "./ServiceInstance.ts"
 import { Sessions } from "./sessions/Sessions.ts"
@@ -33,6 +32,19 @@ export interface Located {
 /** Whether a request for it is refused at once, because its whole service cannot be served. */
 export const mustNotWait = ({ procedure, service }: Located): boolean =>
   procedure.failsFast === true && service.state.obstacle !== undefined
+
+interface Owning {
+  readonly service: ServiceInstance
+  readonly owner: Owner
+}
+
+const owningAmong = (services: Iterable<ServiceInstance>): Owning | undefined => {
+  for (const service of services) {
+    const owner = ownerOf(service.service)
+    if (owner !== undefined) return { service, owner }
+  }
+  return undefined
+}
 
 const list = (names: Iterable<string>): string => Array.from(names).join(", ") || "none"
 
@@ -55,9 +67,9 @@ export abstract class MachineState implements Timestamp {
   readonly surroundings: Surroundings
   protected readonly context: EntryContext
   protected readonly inner: InnerCalls
-  /** The service that says what this partition owns, if the node runs it. */
-  protected readonly partitions: ServiceInstance | undefined
-  /** See `Ownership`. Only a running replica sets it, and an evaluator keeps what it began with. */
+  /** The service that says what this cluster owns, if the node runs one. */
+  readonly owning: Owning | undefined
+  /** See `Ownership.ts`. */
   unchecked: Obstacle | undefined
   private knownOwnership: Ownership | undefined
 
@@ -75,17 +87,14 @@ export abstract class MachineState implements Timestamp {
         .map(([service, state]) => [service.name, new ServiceInstance(service, state, surroundings, machine)]),
     )
     this.inner = new InnerCalls(this.services)
-    this.partitions = this.services.get(Partitions.service)
+    this.owning = owningAmong(this.services.values())
   }
 
   get ownership(): Ownership | undefined {
-    if (this.partitions === undefined) return undefined
-    const { knownOwnership: known, partitions: { value }, restoration, surroundings: { partition = 0 } } = this
+    const { knownOwnership, owning, restoration } = this
+    if (owning === undefined) return undefined
     const restoreIndex = restoration === undefined ? 0 : restoration.index
-    const isKnown = known !== undefined && known.state === value && known.restoreIndex === restoreIndex
-    if (isKnown && known.unchecked === this.unchecked) return known
-    // That is the Schema of the service.
-    return this.knownOwnership = new Ownership(value as Partitions.State, restoreIndex, partition, this.unchecked)
+    return this.knownOwnership = owning.owner.ownershipOf(owning.service.value, this, restoreIndex, knownOwnership)
   }
 
   /** The latest restore from a backup, if there was one. */

@@ -11,6 +11,7 @@
  */
 import { Deferred, Effect, Option, type Scope } from "effect"
 import type { NodeId } from "../../model/NodeId.ts"
+import type { Observer } from "../machine/Ownership.ts"
 import * as Catalogs from "../machine/service/catalog.ts"
 import type { Notice } from "../machine/log/Chain.ts"
 import * as ClusterVersion from "../machine/log/ClusterVersion.ts"
@@ -31,7 +32,6 @@ import { defaultMaxPayloadLength } from "./limits.ts"
 import { LongAnswers } from "./reads/LongAnswers.ts"
 import { LiveQueries } from "./live/LiveQueries.ts"
 import { liveMetrics } from "./live/metrics.ts"
-import { LocalPartition } from "./LocalPartition.ts"
 import type { Options } from "./options.ts"
 import * as PeerMonitor from "./peers/PeerMonitor.ts"
 import { Queries } from "./reads/Queries.ts"
@@ -113,6 +113,12 @@ const commonServicesOf = ({ core, options: { host, services }, viewRequests }: P
     migratesEarly: host?.migratesEarly,
   })
 
+const observerOf = ({ core: { machine }, liveQueries }: Prepared, leader: Leader): Observer | undefined =>
+  machine.owning?.owner.observe(machine, {
+    onRangeChange: () => liveQueries.runs.endAll(),
+    onChecked: () => leader.startOver(),
+  })
+
 /** Older rules know no quota. */
 const limitsByRules = ({ limits, options: { host } }: Base): (rules: number) => Limits => {
   const withQuota = host === undefined ? limits : { ...limits, quota: host.quota }
@@ -127,7 +133,7 @@ export class Parts {
   readonly identification: Identification
   readonly rules: CommonRules
   readonly commonServices: CommonServices
-  readonly partition: LocalPartition | undefined
+  readonly partition: Observer | undefined
 
   // Into the log, while it leads: calls, the time, and the steps of two-phase commit.
   readonly clock: ServiceClock
@@ -215,8 +221,7 @@ export class Parts {
       momentOf: (service) => readClock.momentOf(service),
     })
     this.liveQueries = liveQueries
-    this.partition = machine.ownership &&
-      new LocalPartition(machine, () => liveQueries.runs.endAll(), () => leader.startOver())
+    this.partition = observerOf(prepared, leader)
     this.blocked = new BlockedRequests(this.queries, queue, origin)
 
     const isLeader = () => this.isLeader
@@ -368,7 +373,7 @@ export class Parts {
   /** A batch has the time at which it began. If a long run in it changes the leader, the next one must not lose that run's time. */
   private observeTime(runMs = 0): void {
     const { machine, origin } = this.core
-    const nowMs = Math.max(machine.nowMs + runMs, machine.ownership?.state.notBeforeMs ?? 0)
+    const nowMs = Math.max(machine.nowMs + runMs, machine.ownership?.notBeforeMs ?? 0)
     this.clock.observe(nowMs, machine.origin === origin ? "itself" : "another")
   }
 

@@ -25,7 +25,7 @@ export interface RunningReplica extends ReplicaService {
   readonly failure: Effect.Effect<never, Failure>
   /** Replaces the applied log with a snapshot, and returns the slot at which that ends. Fails with the reason if it cannot. */
   readonly snapshot?: Effect.Effect<number, string>
-  /** For the node's own work on partitions. Its type is no part of the interface. */
+  /** The `Observer` of the service that says what the cluster owns. Its type is no part of the interface. */
   readonly partition?: object | undefined
 }
 
@@ -76,7 +76,7 @@ export const makeReplica: (
       obstacle: () => rules.obstacleTo(ClusterVersion.withCallers),
       hasOlderMember: () => rules.areUnknown(ClusterVersion.withCallers),
       fitsData: () => parts.compatibility.fitsData && parts.partition?.fitsProgram !== false,
-      isUnconfirmed: () => parts.obstacle !== undefined || parts.partition?.ownership.isChecking === true,
+      isUnconfirmed: () => parts.obstacle !== undefined || core.machine.ownership?.isChecking === true,
       identity: host?.identity,
       gauges: Gauges.make(core, () => clock.read()),
       applied: Effect.sync(() => applier.end),

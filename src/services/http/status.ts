@@ -6,7 +6,7 @@
 import { Context, Effect, Result, Schema, Struct } from "effect"
 import type { ReplicatedClientService } from "../../replicated/client/ReplicatedClientService.ts"
 import { Progress, type Status, Traffic } from "../../replicated/wire/Status.ts"
-import { Summary } from "../partitions/survey.ts"
+import { Summary } from "../../partitions/operator/survey.ts"
 
 const NodeStatus = Schema.Struct({
   leader: Schema.NullOr(Schema.String),

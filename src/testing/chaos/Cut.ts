@@ -7,17 +7,18 @@
 import { Effect, Option, Schedule, Schema } from "effect"
 import { violated } from "../../internal/invariant.ts"
 import { buckets, contains } from "../../model/Partition.ts"
+import { partitionOf } from "../../partitions/machine/PartitionState.ts"
 import { directory, each } from "../../replicated/client/partitions/each.ts"
 import { storedStateOf } from "../../replicated/machine/deploy/Upkeep.ts"
-import { ofRows } from "../../replicated/machine/partitions/Page.ts"
-import { placementOf } from "../../replicated/machine/partitions/Placement.ts"
+import { ofRows } from "../../partitions/machine/Page.ts"
+import { placementOf } from "../../replicated/machine/service/Placement.ts"
 import { compile } from "../../replicated/machine/service/Procedure.ts"
 import type { StateMachine } from "../../replicated/machine/StateMachine.ts"
 import { apply, Patch, whole } from "../../replicated/machine/stored/Patch.ts"
 import type { ReplicatedClient } from "../../replicated/mod.ts"
-import { Partitions } from "../../services/partitions/contract.ts"
-import { contractOf } from "../../services/partitions/letters.ts"
-import { faultsOf, lossInWords } from "../../services/partitions/resume.ts"
+import { Partitions } from "../../partitions/contract.ts"
+import { contractOf } from "../../partitions/letters.ts"
+import { faultsOf, lossInWords } from "../../partitions/operator/resume.ts"
 import { Whole, writesOf } from "../campaign/partitions/Whole.ts"
 import { checkOf, problemWith } from "../campaign/services/audit/Replay.ts"
 import type { Suite } from "../campaign/services/Suite.ts"
@@ -35,7 +36,9 @@ const Share = Schema.fromJsonString(Schema.Struct({
 type Share = typeof Share.Type
 
 /** The line that a held node prints. An open transaction may have been decided elsewhere, so there is none until it ends. */
-export const shareOf = ({ ownership, services, transactions }: StateMachine): string | undefined => {
+export const shareOf = (machine: StateMachine): string | undefined => {
+  const { services, transactions } = machine
+  const ownership = partitionOf(machine)
   if (!ownership?.state.heldFor || transactions.open.size > 0) return undefined
   const { from = 0, to = buckets } = { ...ownership.own }
   const states = [...services].flatMap(([service, instance]) => {

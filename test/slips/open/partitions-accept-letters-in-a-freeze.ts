@@ -9,7 +9,7 @@ export const slip: Slip = {
   mistake: "A freeze holds up only the writes that name a bucket, so letters still arrive after the last page.",
   hint: { service: "partitions" },
   edits: [{
-    file: "src/replicated/machine/partitions/Ownership.ts",
+    file: "src/partitions/machine/PartitionState.ts",
     from: "bucket === undefined || bucket >=",
     to: "bucket !== undefined && bucket >=",
   }],

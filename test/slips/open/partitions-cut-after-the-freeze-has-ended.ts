@@ -7,7 +7,7 @@ export const slip: Slip = {
   mistake: "A cut checks its epoch, but not whether the freeze has run out.",
   hint: { service: "partitions" },
   edits: [{
-    file: "src/services/partitions/service.ts",
+    file: "src/partitions/service.ts",
     from: 'if (phase !== "frozen") return',
     to: 'if (phase === "sweeping") return',
   }],

@@ -7,7 +7,7 @@ export const slip: Slip = {
   mistake: "A copy takes the last row that it has sent for one that is still ahead.",
   hint: { service: "partitions" },
   edits: [{
-    file: "src/replicated/machine/partitions/Transfer.ts",
+    file: "src/partitions/machine/Transfer.ts",
     from: "compare(key, this.last) <= 0",
     to: "compare(key, this.last) < 0",
   }],

@@ -7,7 +7,7 @@ export const slip: Slip = {
   mistake: "A sweep follows changed rows as a copy does, and so removes some that stay.",
   hint: { service: "partitions" },
   edits: [{
-    file: "src/replicated/machine/partitions/Transfer.ts",
+    file: "src/partitions/machine/Transfer.ts",
     from: 'if (this.kind !== "copy") return false',
     to: 'if (this.kind !== "copy") return true',
   }],

@@ -9,12 +9,10 @@ import { messageOf } from "../../../internal/messageOf.ts"
 import type { Range } from "../../../model/Partition.ts"
 import type { RowStores } from "../../../model/RowStore.ts"
 import { partAt } from "../../../model/storable/Storable.ts"
-import * as Partitions from "../../wire/partitions.ts"
 import { toPart, toWriteSet } from "../log/Chain.ts"
 import { indexInWords } from "../codec/Placement.ts"
 import { toBatch } from "../commands/packing.ts"
 import { snapshotFirst } from "../commands/results.ts"
-import { type Checked, checkPlacement } from "../partitions/checkPlacement.ts"
 import type { Compiled } from "../service/Procedure.ts"
 import { importing } from "../rows/StoredTables.ts"
 import type { Watchdog } from "../run/slice.ts"
@@ -185,14 +183,13 @@ const ofTransactions = ({ nowMs, transactions }: StateMachine, service: string):
 const changesData = ({ kind }: OfService): boolean => kind === "migration" || kind === "index"
 
 function* ofPlacement(machine: StateMachine, service: Compiled): Work<ReadonlyArray<Finding>> {
-  const { acceptable, misplacement, problem, strays } = yield* checkPlacement(machine, service)
-  const found = (text: string, fails = true): Finding => ({ service: service.name, kind: "unserved", fails, text })
-  const refusal = problem ?? misplacement
-  return refusal === undefined ? strays.map((text) => found(text, acceptable !== undefined)) : [found(refusal)]
+  const { ownership } = machine
+  const misfits = ownership === undefined ? [] : yield* ownership.inspect(machine, service)
+  return misfits.map((misfit) => ({ service: service.name, kind: "unserved", ...misfit }))
 }
 
 /** Old commands die again as they did the first time, so it reports no defects. */
-const offlineMachine = (program: ReadonlyArray<Compiled>, resources: Resources): StateMachine =>
+export const offlineMachine = (program: ReadonlyArray<Compiled>, resources: Resources = offline()): StateMachine =>
   new StateMachine(program, () => {}, () => {}, undefined, undefined, undefined, resources)
 
 /** Holds a program against a snapshot, if there is one, and the commands after it. `room` is what the nodes have. */
@@ -215,7 +212,7 @@ export function* preflight(
   }
   for (const [service, { data }] of machine.records) {
     const instance = machine.services.get(service)
-    if (data.stored === undefined || service === Partitions.service) continue
+    if (data.stored === undefined || (instance !== undefined && instance === machine.owning?.service)) continue
     if (instance === undefined) {
       findings.push({
         service,
@@ -243,19 +240,4 @@ export function* preflight(
   findings.push(...ofDisk(grown, rewritten, resources.allowance.room.diskBytes))
   const own = machine.ownership?.own
   return { services, findings, ...own && { partition: Struct.pick(own, ["number", "from", "to"]) } }
-}
-
-/** Holds only the partition keys of a program against such data. Throws if that is unreadable. */
-export function* checkPlacements(
-  program: ReadonlyArray<Compiled>,
-  snapshot: Source | undefined,
-  commands: Iterable<unknown>,
-): Work<ReadonlyArray<Checked & { readonly service: string }>> {
-  const machine = offlineMachine(program, offline(undefined))
-  yield* replay(machine, snapshot, commands)
-  const all = []
-  for (const { service } of machine.services.values()) {
-    all.push({ service: service.name, ...yield* checkPlacement(machine, service) })
-  }
-  return all
 }

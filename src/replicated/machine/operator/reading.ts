@@ -16,7 +16,7 @@ import { type Found, type Listed, type Rest, RowsRefused, type Selection, type T
 import type { Context } from "../codec/Codec.ts"
 import { digestOf } from "../sessions/IdempotencyCache.ts"
 import { maxPageRowsOnDisk, maxShownEntries, maxShownLength, pageLength, pageMs } from "../limits.ts"
-import type { Placement } from "../partitions/Placement.ts"
+import type { Placement } from "../service/Placement.ts"
 import { OnStore } from "../rows/OnStore.ts"
 import { diff } from "../stored/Patch.ts"
 import { digestOfRow, fieldOf, isList, rowsWithin, untransformed, withPart } from "../stored/Stored.ts"

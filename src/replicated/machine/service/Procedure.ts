@@ -35,7 +35,7 @@ import { Migrations } from "../deploy/Migrations.ts"
 import { type DueTable, dueTablesOf } from "../due/DueRows.ts"
 import * as Exact from "./Exact.ts"
 import { errorOf, watchOf } from "./Middleware.ts"
-import { BucketOf, type Placement, placementOf } from "../partitions/Placement.ts"
+import { BucketOf, type Placement, placementOf } from "./Placement.ts"
 import { programOf } from "./programOf.ts"
 import { Provided } from "../callers/Provided.ts"
 import { isSurelyQuick } from "./quickSchemas.ts"
@@ -109,6 +109,8 @@ export interface Compiled {
   readonly mayHaveDeepState: () => boolean
   readonly mayHaveDeepChanges: () => boolean
   readonly placement: Placement | undefined
+  /** The annotations of its RpcGroup. */
+  readonly annotations: Context.Context<never> | undefined
   readonly provided: Provided
   /** The errors of the middleware that guards its watches. */
   readonly watchError: SchemaCodec.JsonCodec<unknown>
@@ -292,6 +294,7 @@ const compiled = (service: Any): Compiled => {
     mayHaveDeepState: () => mayNestDeeply(service.state.ast),
     mayHaveDeepChanges: () => mayNestDeeply(changes.ast),
     placement: placementOf(service),
+    annotations: rpcs.annotations,
     provided: new Provided(service.provided ?? {}, (schema, what) => codecOf(schema, what, refuse, unshared), refuse),
     watchError: SchemaCodec.make(errorOf(watchOf(service))),
     mayWatch: mayWatchOf(service),

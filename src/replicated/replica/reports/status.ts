@@ -9,7 +9,6 @@ import { TableValue } from "../../../model/table/value.ts"
 import * as Catalogs from "../../machine/service/catalog.ts"
 import * as ClusterVersion from "../../machine/log/ClusterVersion.ts"
 import { version as imageFormat } from "../../machine/snapshot/Image.ts"
-import type { Ownership } from "../../machine/partitions/Ownership.ts"
 import type { StateMachine } from "../../machine/StateMachine.ts"
 import { type AskStatus, Status } from "../../wire/messages.ts"
 import type { Digests, TableSize } from "../../wire/Status.ts"
@@ -32,20 +31,6 @@ const tableSizesOf = ({ services }: StateMachine): ReadonlyArray<TableSize> =>
       return [{ service: name, table: ["state", ...path].join("."), rows: part.size, weight: part.rows.weight }]
     })
   )
-
-/** Why this program cannot serve some of a partition's actors. */
-const misfitIn = ({ ownership, services }: StateMachine): string | undefined =>
-  services.values().filter(({ service }) => service.placement !== undefined)
-    .map(({ service, state }) => ownership?.own && (ownership.misfitOf(service) ?? state.obstacle))
-    .find((obstacle) => obstacle?.isLasting)?.why
-
-const partitionOf = (machine: StateMachine, { own, state }: Ownership): Status["partition"] => {
-  const [{ directory, from, problem, split }, { mode = "serving", number = 0 }] = [state, { ...own }]
-  const sizes = tableSizesOf(machine).filter(({ service }) => machine.services.get(service)?.service.placement)
-  const rowsIn = (name: string) => sizes.reduce((sum, { rows, table }) => table === name ? sum + rows : sum, 0)
-  const figures = { actors: rowsIn("state.actors"), outgoingMessages: rowsIn("state.system.letters") }
-  return { number, mode, from, directory, split, problem, ...figures, misfit: misfitIn(machine) }
-}
 
 /** The parts that have something to report. A replica whose peers may lie lacks the optional ones. */
 interface Dependencies extends Pick<Core, "log" | "machine" | "budget" | "meter" | "failedRows"> {
@@ -131,7 +116,7 @@ export const makeStatus = (
         ...host?.isStopping?.() === true && { isStopping: true },
         ...divergences && { divergences },
         ...isPeer && { digests: digests?.(), disk: host?.disk(), comparesCallers: true },
-        ...!isPeer && machine.ownership && { partition: partitionOf(machine, machine.ownership) },
+        ...!isPeer && machine.ownership && { partition: machine.ownership.statusOf(machine) },
         ...withTables && { quota, tables: tableSizesOf(machine) },
         ...withTraffic && { traffic: meter.read() },
         ...viewRequests?.view && { view: viewRequests.view },

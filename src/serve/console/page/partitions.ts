@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { Summary } from "../../../services/partitions/survey.ts"
+import type { Summary } from "../../../partitions/operator/survey.ts"
 import { byId, make, show } from "./dom.ts"
 import { badge } from "./members.ts"
 import { sampleBetween } from "./Plots.ts"

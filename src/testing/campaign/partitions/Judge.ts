@@ -7,13 +7,14 @@
 import type { Clock } from "effect"
 import { violated } from "../../../internal/invariant.ts"
 import { buckets, contains, type Range } from "../../../model/Partition.ts"
+import { partitionOf } from "../../../partitions/machine/PartitionState.ts"
 import { keysOf, propsOf } from "../../../replicated/machine/service/annotations.ts"
 import type { Batch, Call } from "../../../replicated/machine/Batch.ts"
 import { idOf } from "../../../replicated/machine/log/Chain.ts"
 import { isRefusal } from "../../../replicated/machine/sessions/keptRefusals.ts"
 import { storedStateOf } from "../../../replicated/machine/deploy/Upkeep.ts"
 import { LeaderEvaluator, type Policy } from "../../../replicated/machine/LeaderEvaluator.ts"
-import { placementOf } from "../../../replicated/machine/partitions/Placement.ts"
+import { placementOf } from "../../../replicated/machine/service/Placement.ts"
 import { StateMachine } from "../../../replicated/machine/StateMachine.ts"
 import type { WriteSet } from "../../../replicated/machine/WriteSet.ts"
 import * as Wire from "../../../replicated/wire/partitions.ts"
@@ -100,7 +101,7 @@ export class Judge {
       journal.applied(journal.position + 1, { ...writeSet.head, entries: [] }, [])
       // A hold has no batch.
       this.#take(number, machine, writeSet, written.get(idOf(writeSet.head)) ?? [])
-      const target = machine.ownership?.state.split?.target.number ?? number
+      const target = partitionOf(machine)?.state.split?.target.number ?? number
       for (const { exit, ...kept } of writeSet.clients.filter((write) => write._tag === "Kept")) {
         const call = entries.get(requestOf(kept))
         if (call === undefined || call.transaction !== undefined || isRefusal(exit)) continue
@@ -174,7 +175,7 @@ export class Judge {
   /** Buckets may lack an owner only from a cut until its source has told the target. */
   #checkSplit(number: number, machine: StateMachine): void {
     const all = [...this.#latest.values()]
-    const cuts = all.flatMap(({ ownership }) => ownership?.state.split ?? []).filter(({ phase }) =>
+    const cuts = all.flatMap((machine) => partitionOf(machine)?.state.split ?? []).filter(({ phase }) =>
       phase === "sweeping"
     )
     for (let bucket = 0; bucket < buckets; bucket++) {

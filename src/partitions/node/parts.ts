@@ -3,6 +3,7 @@
  *
  * @module
  */
-export { pinPartitionKeys } from "../../services/partitions/pinning.ts"
-export { PartitionsServer } from "../../services/partitions/service.ts"
+export { pinPartitionKeys } from "../keys/pinning.ts"
+export { PartitionsServer } from "../owner.ts"
 export { run } from "./leader.ts"
+export { localOf } from "./LocalPartition.ts"

@@ -4,20 +4,24 @@
  * @module
  */
 import { Schema } from "effect"
-import { contains, ownerOf, rangeAt } from "../../../model/Partition.ts"
-import * as Wire from "../../wire/partitions.ts"
-import type { Obstacle } from "../Obstacle.ts"
-import type { Compiled, Procedure } from "../service/Procedure.ts"
-import type { OwnPartition } from "../service/Service.ts"
+import { contains, ownerOf, rangeAt } from "../../model/Partition.ts"
+import { partAt } from "../../model/storable/Storable.ts"
+import { TableValue } from "../../model/table/value.ts"
+import type { Call } from "../../replicated/machine/Batch.ts"
+import type { Asked, Effects, Installed, Machine, Misfit, Ownership } from "../../replicated/machine/Ownership.ts"
+import type { Placement } from "../../replicated/machine/service/Placement.ts"
+import type { ServiceInstance } from "../../replicated/machine/ServiceInstance.ts"
+import type { Work } from "../../replicated/machine/snapshot/Work.ts"
+import * as Wire from "../../replicated/wire/partitions.ts"
+import type { Obstacle } from "../../replicated/machine/Obstacle.ts"
+import type { Compiled, Procedure } from "../../replicated/machine/service/Procedure.ts"
+import type { OwnPartition } from "../../replicated/machine/service/Service.ts"
+import type { Status } from "../../replicated/wire/Status.ts"
+import { acceptLetters, Sender } from "../letters.ts"
+import type { Samples, State } from "../state.ts"
+import { checkPlacement } from "./checkPlacement.ts"
+import { effectsOf, type Records } from "./effects.ts"
 import { mayBeDoubled, misplacementOf, sampleOf } from "./fit.ts"
-
-/** A call, a query or a watch. */
-export interface Asked {
-  readonly procedure?: string
-  readonly payload?: Schema.Json
-  readonly isLocal?: boolean | undefined
-  readonly transaction?: unknown
-}
 
 const pause = (why: string): Obstacle => ({ why, isLasting: false, isPause: true })
 
@@ -26,7 +30,7 @@ const held = pause("the partitions are taking a backup")
 const unsampled = pause("this partition is registering a new type of actor")
 
 /** What keeps a type whose partition key fits from serving. */
-const waitOf = (service: Compiled, samples: Wire.Samples): Obstacle | undefined => {
+const waitOf = (service: Compiled, samples: Samples): Obstacle | undefined => {
   if (service.placement === undefined) return undefined
   const sample = sampleOf(service, samples)
   if (sample === undefined) return unsampled
@@ -37,27 +41,32 @@ const unconfirmed = ({ name }: Compiled): string =>
   `this version gives "${name}" another partitionKey. This partition has none of those actors, and serves them once all others ` +
   "have the same key. If one of them has such actors, go back to the earlier partitionKey"
 
-/** A node serves only after its checks in `serve/partitions/startup.ts`. */
+/** A node serves only after its checks in `node/startup.ts`. */
 export const starting: Obstacle = pause("this node has just started, and is asking the other partitions about itself")
 
-const hasSender = Schema.is(Schema.Struct({ sender: Wire.Sender }))
+const hasSender = Schema.is(Schema.Struct({ sender: Sender }))
 
 const doubled = ({ name }: Compiled): string =>
   `an earlier release chose the partition of a "${name}" by the order of its key's fields, so some actors may have a second ` +
   "state. All are kept: run preflight to list them"
 
+const rowsIn = (services: ReadonlyArray<ServiceInstance>, kind: keyof Placement["counted"]): number =>
+  services.reduce((sum, { service: { placement }, state }) => {
+    const table = placement && state.obstacle === undefined ? partAt(state.value, placement.counted[kind]) : undefined
+    return table instanceof TableValue ? sum + table.size : sum
+  }, 0)
+
 /** What a partition owns, in one state of its log. */
-export class Ownership {
-  readonly state: Wire.State
+export class PartitionState implements Ownership {
+  readonly state: State
   readonly restoreIndex: number
   /** Set until this node has passed its checks. */
   readonly unchecked: Obstacle | undefined
-  /** `undefined` if it is the only partition. */
   readonly own: OwnPartition | undefined
   private readonly misfits = new Map<Compiled, Obstacle | undefined>()
 
   /** `setting` is the number that the node's settings give its partition. */
-  constructor(state: Wire.State, restoreIndex: number, setting: number, unchecked: Obstacle | undefined) {
+  constructor(state: State, restoreIndex: number, setting: number, unchecked: Obstacle | undefined) {
     const { directory, from, split } = this.state = state
     this.restoreIndex = restoreIndex
     this.unchecked = unchecked
@@ -69,24 +78,25 @@ export class Ownership {
     this.own = { number, ...range, mode, isSweeping: split?.phase === "sweeping" }
   }
 
-  /** Whether only those checks keep this node from serving. */
+  get notBeforeMs(): number {
+    return this.state.notBeforeMs
+  }
+
   get isChecking(): boolean {
     return this.own?.mode === "serving" && this.unchecked !== undefined
   }
 
-  /** Whether a service must run no due rows. */
   suspends(service: Compiled): boolean {
     if (service.placement === undefined) return false
     if (this.state.split?.phase === "frozen" || this.isChecking) return true
     return this.own !== undefined && (this.own.mode !== "serving" || this.misfitOf(service) !== undefined)
   }
 
-  /** Whether the migrations of a service must wait. A restored partition needs them, since `resume` reads its channels. */
+  /** A restored partition needs its migrations, since `resume` reads its channels. */
   suspendsUpkeep(service: Compiled): boolean {
     return this.own?.mode === "restored" ? this.misfitOf(service)?.isLasting === true : this.suspends(service)
   }
 
-  /** Why a request cannot run here now; `undefined` if it can. A watch has no procedure. */
   obstacleTo(service: Compiled, procedure: Procedure | undefined, asked: Asked): Obstacle | undefined {
     const { own, state: { heldFor, hold, split } } = this
     if (own === undefined && split?.phase !== "frozen") return undefined
@@ -96,7 +106,7 @@ export class Ownership {
     if (refusal !== undefined) return refusal
     const takesLocks = asked.transaction !== undefined
     const isSealedOut = hold?.isSealed === true && own?.mode === "serving" && procedure?.isReadOnly === false
-    if (heldFor !== null && (takesLocks || isSealedOut || asked.procedure === Wire.acceptLetters)) return held
+    if (heldFor !== null && (takesLocks || isSealedOut || asked.procedure === acceptLetters)) return held
     // Until the cut, nobody else writes to the frozen buckets. So plain reads go on.
     if (split?.phase !== "frozen" || service.placement === undefined) return undefined
     if (procedure?.isReadOnly !== false && !takesLocks) return undefined
@@ -122,6 +132,29 @@ export class Ownership {
     })
   }
 
+  effectsOf(call: Call, machine: Machine, records: Records): Effects {
+    return effectsOf(call, this.state, machine, records)
+  }
+
+  statusOf({ services }: Machine): Status["partition"] {
+    const { own, state: { directory, from, problem, split } } = this
+    const { mode = "serving", number = 0 } = { ...own }
+    const placed = services.values().filter(({ service }) => service.placement !== undefined).toArray()
+    const obstacles = own === undefined
+      ? []
+      : placed.map(({ service, state }) => this.misfitOf(service) ?? state.obstacle)
+    const figures = { actors: rowsIn(placed, "actors"), outgoingMessages: rowsIn(placed, "outgoingMessages") }
+    const misfit = obstacles.find((obstacle) => obstacle?.isLasting)?.why
+    return { number, mode, from, directory, split, problem, ...figures, misfit }
+  }
+
+  *inspect(machine: Installed, service: Compiled): Work<ReadonlyArray<Misfit>> {
+    const { acceptable, misplacement, problem, strays } = yield* checkPlacement(machine, this, service)
+    const refusal = problem ?? misplacement
+    if (refusal !== undefined) return [{ fails: true, text: refusal }]
+    return strays.map((text) => ({ fails: acceptable !== undefined, text }))
+  }
+
   private refusalOf(
     own: OwnPartition,
     service: Compiled,
@@ -138,14 +171,14 @@ export class Ownership {
     if (misfit !== undefined) return misfit
     if (bucket !== undefined) return contains(own, bucket) ? undefined : this.moved(service, bucket)
     if (isLocal) {
-      return procedure === Wire.acceptLetters && hasSender(payload) ? this.refusalOfSender(payload.sender) : undefined
+      return procedure === acceptLetters && hasSender(payload) ? this.refusalOfSender(payload.sender) : undefined
     }
     if (service.placement === undefined) return own.from === 0 ? undefined : this.moved(service, null)
     return { why: `"${service.name}" spans several partitions, and this request would reach only one`, isLasting: true }
   }
 
   /** The successor of a replaced partition uses the same numbers for other letters. */
-  private refusalOfSender({ from, id }: typeof Wire.Sender.Type): Obstacle | undefined {
+  private refusalOfSender({ from, id }: typeof Sender.Type): Obstacle | undefined {
     const isOther = this.state.directory.some((known) => known.from === from && known.id !== id)
     return isOther ? { why: "another cluster is the partition that sends these messages", isLasting: true } : undefined
   }
@@ -158,3 +191,7 @@ export class Ownership {
     return { why, isLasting: true, moved: { service, bucket, by, directory } }
   }
 }
+
+/** What the partition of a machine owns; `undefined` if it does not run the service of partitions. */
+export const partitionOf = ({ ownership }: Pick<Machine, "ownership">): PartitionState | undefined =>
+  ownership instanceof PartitionState ? ownership : undefined

@@ -4,15 +4,17 @@
  * @module
  */
 import { Result } from "effect"
-import { counted } from "../../../internal/counted.ts"
-import { ofText } from "../../../model/hash.ts"
-import { contains, type Range } from "../../../model/Partition.ts"
-import type { Compiled } from "../service/Procedure.ts"
-import { tablesIn } from "../rows/StoredTables.ts"
-import { costOfRow, type Work } from "../snapshot/Work.ts"
-import type { StateMachine } from "../StateMachine.ts"
+import { counted } from "../../internal/counted.ts"
+import { ofText } from "../../model/hash.ts"
+import { contains, type Range } from "../../model/Partition.ts"
+import type { Installed } from "../../replicated/machine/Ownership.ts"
+import type { Compiled } from "../../replicated/machine/service/Procedure.ts"
+import { tablesIn } from "../../replicated/machine/rows/StoredTables.ts"
+import type { OwnPartition } from "../../replicated/machine/service/Service.ts"
+import { costOfRow, type Work } from "../../replicated/machine/snapshot/Work.ts"
+import type { State } from "../state.ts"
 import { mayBeDoubled, mayReplace, misplacementOf, sampleOf } from "./fit.ts"
-import type { Placement } from "./Placement.ts"
+import type { Placement } from "../../replicated/machine/service/Placement.ts"
 
 /** How a version of a service fits the data of one partition. */
 export interface Checked {
@@ -50,7 +52,7 @@ class Elsewhere {
   }
 }
 
-function* elsewhere({ records }: StateMachine, name: string, placement: Placement, own: Range): Work<Elsewhere> {
+function* elsewhere({ records }: Installed, name: string, placement: Placement, own: Range): Work<Elsewhere> {
   const found = new Elsewhere()
   for (const { path, rows } of tablesIn(records).filter(({ service }) => service === name)) {
     for (const [key, row] of rows.entries()) {
@@ -62,8 +64,14 @@ function* elsewhere({ records }: StateMachine, name: string, placement: Placemen
   return found
 }
 
-export function* checkPlacement(machine: StateMachine, service: Compiled): Work<Checked> {
-  const { ownership, records } = machine
+/** What a partition owns, and what it has stored of that. */
+interface Owned {
+  readonly own: OwnPartition | undefined
+  readonly state: State
+}
+
+export function* checkPlacement(machine: Installed, ownership: Owned | undefined, service: Compiled): Work<Checked> {
+  const { records } = machine
   const { name, placement } = service
   if (ownership?.own === undefined) return { strays: [] }
   const { own, state: { samples } } = ownership

@@ -6,11 +6,9 @@
 import { createHash } from "node:crypto"
 import { Array as Arr, Effect, Equal, Option, Redacted, Stream, Struct } from "effect"
 import { merge, ownerOf, type Partition } from "../../model/Partition.ts"
-import type { Credentials, Incoming } from "../../replicated/wire/partitions.ts"
-import { Partitions } from "../../services/partitions/contract.ts"
-import type { MembersService } from "../membership/Members.ts"
-import type { Settings } from "../settings/settings.ts"
-import { clientAt, type Duty, persist } from "./duty.ts"
+import { Partitions } from "../contract.ts"
+import type { Credentials, Incoming } from "../state.ts"
+import { clientAt, type Duty, type Node, persist } from "./duty.ts"
 
 const reportOf = (duty: Duty, other: Partition) =>
   Effect.flatMap(clientAt(duty, other, Partitions.client), ({ Report }) => Report())
@@ -54,7 +52,7 @@ const checkFitsSource = Effect.fnUntraced(function* (duty: Duty, { credentials, 
 }, (effect) => persist("reach the source of its actors", effect))
 
 /** Runs each check when it applies. `inform` tells the node's client of the other partitions, if there are any. */
-export const checkAtStart = Effect.fnUntraced(function* (duty: Duty, members: MembersService, inform: () => boolean) {
+export const checkAtStart = Effect.fnUntraced(function* (duty: Duty, inform: () => boolean) {
   const { changes } = duty.local
   const asSpare = changes.pipe(
     Stream.map(({ state }) => state.incoming),
@@ -66,13 +64,13 @@ export const checkAtStart = Effect.fnUntraced(function* (duty: Duty, members: Me
     Stream.runHead(Stream.filter(changes, ({ isChecking }) => isChecking)),
   )
   while (!inform()) yield* Effect.sleep("100 millis")
-  yield* checkNotReplaced(duty, members.identity().id)
+  yield* checkNotReplaced(duty, duty.node.clusterId())
 })
 
 const shortDigestOf = (setting: Redacted.Redacted): string =>
   createHash("sha256").update(Redacted.value(setting).trim()).digest("hex").slice(0, 3)
 
-export const credentialsOf = ({ secret, token }: Settings): Credentials => ({
+export const credentialsOf = ({ secret, token }: Node): Credentials => ({
   secret: shortDigestOf(secret),
   token: Option.isSome(token) ? shortDigestOf(token.value) : "",
 })

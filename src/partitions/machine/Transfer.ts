@@ -8,20 +8,21 @@
  * @module
  */
 import { Record, Result } from "effect"
-import { violated } from "../../../internal/invariant.ts"
-import { knobs } from "../../../internal/knobs.ts"
-import { contains, type Range } from "../../../model/Partition.ts"
-import { partAt } from "../../../model/storable/Storable.ts"
-import { compare, type Key, spanOf } from "../../../model/table/Key.ts"
-import { type Row, Rows, type Stored } from "../../../model/table/Rows.ts"
-import type { InstalledState } from "../InstalledState.ts"
-import type { IsOver } from "../run/slice.ts"
-import { tablesWithin } from "../stored/moves.ts"
-import { type Fields, isBracketed, type RowPatch, whole } from "../stored/Patch.ts"
-import { isFields, isList, isRows } from "../stored/Stored.ts"
-import type { WriteSet } from "../WriteSet.ts"
+import { violated } from "../../internal/invariant.ts"
+import { knobs } from "../../internal/knobs.ts"
+import { contains, type Range } from "../../model/Partition.ts"
+import { partAt } from "../../model/storable/Storable.ts"
+import { compare, type Key, spanOf } from "../../model/table/Key.ts"
+import { type Row, Rows, type Stored } from "../../model/table/Rows.ts"
+import type { Installed } from "../../replicated/machine/Ownership.ts"
+import type { IsOver } from "../../replicated/machine/run/slice.ts"
+import { tablesWithin } from "../../replicated/machine/stored/moves.ts"
+import { type Fields, isBracketed, type RowPatch, whole } from "../../replicated/machine/stored/Patch.ts"
+import { isFields, isList, isRows } from "../../replicated/machine/stored/Stored.ts"
+import type { WriteSet } from "../../replicated/machine/WriteSet.ts"
 import { type Change, ofRemovals, ofRows, type Page } from "./Page.ts"
-import type { Placement } from "./Placement.ts"
+import type { Placement } from "../../replicated/machine/service/Placement.ts"
+import { partitionOf } from "./PartitionState.ts"
 
 /** What is left of a page. It has room for at least one row. */
 class Budget {
@@ -150,11 +151,11 @@ export class Transfer {
   /** Whether a page has had room left, so that all rows and answers were sent once. */
   private hasScanned = false
   private pages = 0
-  private readonly machine: InstalledState
+  private readonly machine: Installed
   private readonly kind: "copy" | "remove"
   private readonly range: Range
 
-  constructor(machine: InstalledState, kind: Transfer["kind"], range: Range) {
+  constructor(machine: Installed, kind: Transfer["kind"], range: Range) {
     this.machine = machine
     this.kind = kind
     this.range = range
@@ -232,7 +233,7 @@ export class Transfer {
   }
 
   private *placed(): Generator<Placed> {
-    const { ownership, records, services } = this.machine
+    const { records, services } = this.machine
     for (const [name, { data: { migrations, stored } }] of records) {
       if (stored === undefined) continue
       const instance = services.get(name)
@@ -242,7 +243,7 @@ export class Transfer {
         if (tablesWithin(stored).every(({ rows }) => rows.size === 0)) continue
         throw new Error(`this version lacks the actors "${name}", which have data: deploy one that has them`)
       }
-      const obstacle = ownership?.misfitOf(instance.service) ?? instance.state.obstacle
+      const obstacle = partitionOf(this.machine)?.misfitOf(instance.service) ?? instance.state.obstacle
       if (obstacle?.isLasting) throw new Error(obstacle.why)
       yield { name, placement, stored, migrations }
     }

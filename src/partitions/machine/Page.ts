@@ -5,16 +5,16 @@
  * @module
  */
 import { Schema } from "effect"
-import { Sha256 } from "../../../internal/hashes.ts"
-import { partAt } from "../../../model/storable/Storable.ts"
-import { isSame, Key as RowKey, spanOf } from "../../../model/table/Key.ts"
-import { isLongerThan, startOf } from "../../../model/table/longKeys.ts"
-import type { Rows, Stored } from "../../../model/table/Rows.ts"
-import { Exit } from "../../wire/calls.ts"
-import { Key } from "../sessions/IdempotencyCache.ts"
-import { apply, Patch, type RowPatch } from "../stored/Patch.ts"
-import { isRows } from "../stored/Stored.ts"
-import type { Data } from "../stored/StoredState.ts"
+import { Sha256 } from "../../internal/hashes.ts"
+import { partAt } from "../../model/storable/Storable.ts"
+import { isSame, Key as RowKey, spanOf } from "../../model/table/Key.ts"
+import { isLongerThan, startOf } from "../../model/table/longKeys.ts"
+import type { Rows, Stored } from "../../model/table/Rows.ts"
+import { Exit } from "../../replicated/wire/calls.ts"
+import { Key } from "../../replicated/machine/sessions/IdempotencyCache.ts"
+import { apply, Patch, type RowPatch } from "../../replicated/machine/stored/Patch.ts"
+import { isRows } from "../../replicated/machine/stored/Stored.ts"
+import type { Data } from "../../replicated/machine/stored/StoredState.ts"
 
 /** A page of a sweep must fit into one call. So it names a row with a longer key by the start of that, and by a digest. */
 const maxKeyLength = 2 ** 16

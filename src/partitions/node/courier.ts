@@ -8,7 +8,7 @@ import { knobs } from "../../internal/knobs.ts"
 import { ownerOf, type Partition, type Range } from "../../model/Partition.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import { saysNoProcedure } from "../../replicated/wire/wording.ts"
-import type { Channel, contractOf, Counter, Held } from "../../services/partitions/letters.ts"
+import type { Channel, contractOf, Counter, Held } from "../letters.ts"
 import { clientAt, type Duty } from "./duty.ts"
 
 /** How long a partition may refuse letters before a warning, and how often that is repeated. */

@@ -9,10 +9,15 @@
 import { Schema } from "effect"
 import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
-import { Bucket, Range } from "../../model/Partition.ts"
-import { Internal, ReadOnly } from "../../replicated/machine/service/annotations.ts"
-import * as ReplicatedService from "../../replicated/ReplicatedService.ts"
-import { acceptLetters, Sender } from "../../replicated/wire/partitions.ts"
+import { Bucket, Range } from "../model/Partition.ts"
+import { Internal, ReadOnly } from "../replicated/machine/service/annotations.ts"
+import * as ReplicatedService from "../replicated/ReplicatedService.ts"
+
+/** The procedure by which a type of actor takes messages from other partitions. */
+export const acceptLetters = "~letters.Accept"
+
+/** The partition that such a call comes from. */
+export const Sender = Schema.Struct({ from: Bucket, id: Schema.String })
 
 export const Channel = Schema.Struct({ source: Bucket, target: Bucket })
 export type Channel = typeof Channel.Type

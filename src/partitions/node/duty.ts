@@ -3,16 +3,29 @@
  *
  * @module
  */
-import { Cause, Effect } from "effect"
+import { Cause, Effect, type Option, type Redacted } from "effect"
 import { messageOf } from "../../internal/messageOf.ts"
+import type { NodeId } from "../../model/NodeId.ts"
 import type { Partition } from "../../model/Partition.ts"
+import type { View } from "../../model/View.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import type { ClientPartitions } from "../../replicated/client/ReplicatedClientService.ts"
-import type { LocalPartition } from "../../replicated/replica/LocalPartition.ts"
-import type { Credentials } from "../../replicated/wire/partitions.ts"
-import type { Partitions } from "../../services/partitions/contract.ts"
+import type { Credentials } from "../state.ts"
+import type { LocalPartition } from "./LocalPartition.ts"
+import type { Partitions } from "../contract.ts"
+
+/** What the tasks need to know of their node. */
+export interface Node {
+  readonly id: NodeId
+  /** `null` until the log has decided on one. */
+  readonly clusterId: () => string | null
+  readonly view: () => View
+  readonly secret: Redacted.Redacted
+  readonly token: Option.Option<Redacted.Redacted>
+}
 
 export interface Duty {
+  readonly node: Node
   readonly local: LocalPartition
   readonly partitions: ClientPartitions
   readonly credentials: Credentials

@@ -10,9 +10,9 @@ import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import type { ReplicatedClientService as Client } from "../../replicated/client/ReplicatedClientService.ts"
 import * as Rows from "../../replicated/client/Rows.ts"
 import { whyIdle } from "../../replicated/wire/partitions.ts"
-import { PartitionRefused, Partitions } from "./contract.ts"
-import { type Channel, contractOf, type Counter, type Sent } from "./letters.ts"
-import { identify, reportOf } from "./operator.ts"
+import { PartitionRefused, Partitions } from "../contract.ts"
+import { type Channel, contractOf, type Counter, type Sent } from "../letters.ts"
+import { identify, reportOf } from "./splits.ts"
 
 const refuse = (problem: string) => new PartitionRefused({ problem: `nothing was resumed, because ${problem}` })
 

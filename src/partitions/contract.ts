@@ -6,10 +6,11 @@
 import { Schema } from "effect"
 import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
-import { Directory, Partition } from "../../model/Partition.ts"
-import { NonTransactional, ReadOnly } from "../../replicated/machine/service/annotations.ts"
-import * as ReplicatedService from "../../replicated/ReplicatedService.ts"
-import * as Wire from "../../replicated/wire/partitions.ts"
+import { Directory, Partition } from "../model/Partition.ts"
+import { NonTransactional, ReadOnly } from "../replicated/machine/service/annotations.ts"
+import * as ReplicatedService from "../replicated/ReplicatedService.ts"
+import * as Wire from "../replicated/wire/partitions.ts"
+import { Credentials, Joining, Samples } from "./state.ts"
 
 /** A partition refuses a step, and nothing has changed. */
 export class PartitionRefused
@@ -31,10 +32,10 @@ export const Partitions = ReplicatedService.contract(Wire.service, {
     // Exchanges directories. The target of a split begins to serve when it finds itself in one.
     Rpc.make("Learn", { payload: { directory: Directory }, success: Directory }),
     // Takes the samples of new types of actors.
-    Rpc.make("Register", { payload: { samples: Wire.Samples } }),
+    Rpc.make("Register", { payload: { samples: Samples } }),
     // A type without rows takes another partition key. It serves once the leader has read the samples of all others, and confirms.
-    Rpc.make("Replace", { payload: { sample: Wire.Samples.value } }),
-    Rpc.make("Samples", { success: Wire.Samples }).annotate(ReadOnly, true),
+    Rpc.make("Replace", { payload: { sample: Samples.value } }),
+    Rpc.make("Samples", { success: Samples }).annotate(ReadOnly, true),
     Rpc.make("Confirm", { payload: { service: Schema.String, fingerprint: Schema.String } }),
     // An operator lets another partition key serve, which places all actors as before.
     Rpc.make("Accept", { payload: { service: Schema.String, fingerprint: Schema.String, strays: Schema.Int } }),
@@ -42,7 +43,7 @@ export const Partitions = ReplicatedService.contract(Wire.service, {
     Rpc.make("Split", { payload: { source: Partition, target: Partition }, error }),
     Rpc.make("Undo", { payload: { target: Schema.String, problem: Schema.String }, error }),
     // The steps of a split at its source, in their order. Each names the epoch that the last one has returned.
-    Rpc.make("Copy", { payload: { target: Schema.String, samples: Wire.Samples }, success: epoch, error }),
+    Rpc.make("Copy", { payload: { target: Schema.String, samples: Samples }, success: epoch, error }),
     Rpc.make("Freeze", { payload: { epoch, forMs: Schema.Natural }, success: epoch, error }),
     Rpc.make("Cut", { payload: { epoch }, success: Schema.Boolean, error }),
     Rpc.make("Sweep", { payload: { epoch, text: Schema.String }, error }),
@@ -50,7 +51,7 @@ export const Partitions = ReplicatedService.contract(Wire.service, {
     Rpc.make("Note", { payload: { progress: Schema.Finite, problem: Schema.NullOr(Schema.String) } }),
     // The steps at its target. A page comes in pieces, and is applied with the last one.
     Rpc.make("Join", {
-      payload: { source: Partition, target: Partition, epoch, credentials: Wire.Credentials, ...Wire.Joining.fields },
+      payload: { source: Partition, target: Partition, epoch, credentials: Credentials, ...Joining.fields },
       error,
     }),
     Rpc.make("Receive", {

@@ -10,7 +10,7 @@ import { memoize } from "effect/Function"
 import { closureOf, withConstants } from "../../internal/closure.ts"
 import { hexDigestOf } from "../../internal/hashes.ts"
 import { messageOf } from "../../internal/messageOf.ts"
-import { type Pinned, placementOf } from "../../replicated/machine/partitions/Placement.ts"
+import { type Pinned, placementOf } from "../../replicated/machine/service/Placement.ts"
 import type { AnyContract } from "../../replicated/machine/service/Service.ts"
 import { type Naming, Outline } from "./outline.ts"
 

@@ -4,12 +4,12 @@
  * @module
  */
 import { Result } from "effect"
-import { pickedBy } from "../../../internal/functionText.ts"
-import type { Stored } from "../../../model/table/Rows.ts"
-import type { Samples } from "../../wire/partitions.ts"
-import type { Compiled } from "../service/Procedure.ts"
-import { tablesWithin } from "../stored/moves.ts"
-import { fingerprintOfFields, type Identity } from "./Placement.ts"
+import { pickedBy } from "../../internal/functionText.ts"
+import type { Stored } from "../../model/table/Rows.ts"
+import type { Compiled } from "../../replicated/machine/service/Procedure.ts"
+import { tablesWithin } from "../../replicated/machine/stored/moves.ts"
+import { fingerprintOfFields, type Identity } from "../../replicated/machine/service/Placement.ts"
+import type { Samples } from "../state.ts"
 
 type Placed = Pick<Compiled, "name" | "placement">
 type Sample = Samples[number]

@@ -4,10 +4,11 @@
  * @module
  */
 import { Clock, Effect, Record, Struct } from "effect"
-import { merge, ownerOf, type Partition, rangeAt } from "../../model/Partition.ts"
-import * as ReplicatedService from "../../replicated/ReplicatedService.ts"
-import { type Samples, type Split, State, whyIdle } from "../../replicated/wire/partitions.ts"
+import { merge, ownerOf, type Partition, rangeAt } from "../model/Partition.ts"
+import * as ReplicatedService from "../replicated/ReplicatedService.ts"
+import { type Split, whyIdle } from "../replicated/wire/partitions.ts"
 import { PartitionRefused, Partitions } from "./contract.ts"
+import { type Samples, State } from "./state.ts"
 
 type Call = ReplicatedService.Call
 
@@ -84,8 +85,8 @@ const problemWithSplit = ({ directory, from, split }: State, target: Partition):
     : undefined
 }
 
-/** The state machine applies the pages of `Receive` and `Sweep`, since they change other services. */
-export const PartitionsServer = ReplicatedService.implement(Partitions, {
+/** `Receive` and `Sweep` change other services, so `machine/effects.ts` applies their pages. */
+export const service = ReplicatedService.implement(Partitions, {
   state: State,
   initial,
   deadlines: {

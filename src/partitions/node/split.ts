@@ -12,10 +12,10 @@ import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { longRest, rest } from "../../internal/time/rest.ts"
 import { ownerOf, type Partition } from "../../model/Partition.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
-import type { Transfer } from "../../replicated/machine/partitions/Transfer.ts"
+import type { Transfer } from "../machine/Transfer.ts"
 import type { Split } from "../../replicated/wire/partitions.ts"
-import { PartitionRefused, Partitions } from "../../services/partitions/contract.ts"
-import { abortSlowTransactions } from "../../services/partitions/transactions.ts"
+import { PartitionRefused, Partitions } from "../contract.ts"
+import { abortSlowTransactions } from "../operator/transactions.ts"
 import { clientAt, type Duty } from "./duty.ts"
 
 /** The first and the longest freeze. One that was too short ends by itself, and the next is twice as long. */

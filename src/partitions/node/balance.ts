@@ -12,7 +12,7 @@ import type { Contact } from "../../model/View.ts"
 import type { ReplicatedLogService } from "../../protocols/ReplicatedLogService.ts"
 import type { ReplicatedClientService as Client } from "../../replicated/client/ReplicatedClientService.ts"
 import type { Status } from "../../replicated/wire/Status.ts"
-import { answersOf } from "../../services/partitions/survey.ts"
+import { answersOf } from "../operator/survey.ts"
 
 const hostOf = ({ address }: Contact): string => Location.parse(address)?.host ?? address
 

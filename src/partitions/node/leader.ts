@@ -9,25 +9,22 @@ import { violated } from "../../internal/invariant.ts"
 import { merge, ownerOf, type Partition, rangeAt } from "../../model/Partition.ts"
 import { ReplicatedLog } from "../../protocols/ReplicatedLog.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
-import type { Ownership } from "../../replicated/machine/partitions/Ownership.ts"
-import { placementOf } from "../../replicated/machine/partitions/Placement.ts"
-import { LocalPartition } from "../../replicated/replica/LocalPartition.ts"
+import type * as ReplicatedService from "../../replicated/ReplicatedService.ts"
+import type { PartitionState } from "../machine/PartitionState.ts"
+import { placementOf } from "../../replicated/machine/service/Placement.ts"
+import { localOf } from "./LocalPartition.ts"
 import { Replica } from "../../replicated/replica/Replica.ts"
-import { contactsOf } from "../../services/partitions/operator.ts"
-import { Partitions } from "../../services/partitions/contract.ts"
-import { contractOf } from "../../services/partitions/letters.ts"
-import { Members, type MembersService } from "../membership/Members.ts"
-import type { Services } from "../services.ts"
-import type { Settings } from "../settings/settings.ts"
+import { contactsOf } from "../operator/splits.ts"
+import { Partitions } from "../contract.ts"
+import { contractOf } from "../letters.ts"
 import { makeHandOver, preferredLeaders } from "./balance.ts"
 import { carry } from "./courier.ts"
-import { clientAt, type Duty, persist } from "./duty.ts"
+import { clientAt, type Duty, type Node, persist } from "./duty.ts"
 import { confirmKey, replaceKey } from "./keys.ts"
 import { copyAndCut, sweep } from "./split.ts"
 import { checkAtStart, credentialsOf } from "./startup.ts"
 
 interface Leading extends Duty {
-  readonly members: MembersService
   readonly actors: ReadonlyArray<ReturnType<typeof contractOf>>
   readonly handOver: ReturnType<typeof makeHandOver>
 }
@@ -59,17 +56,17 @@ const stayInformed = Effect.fnUntraced(function* (duty: Duty, other: Partition) 
 })
 
 /** Waits until the cluster has other members than the directory says, and corrects that. */
-const trackMembers = Effect.fnUntraced(function* ({ members: { book }, own }: Leading, self: Partition) {
-  while (Equal.equals(contactsOf(book.view), self.members)) yield* Effect.sleep("1 second")
-  yield* own.Learn({ directory: [{ ...self, members: contactsOf(book.view), version: self.version + 1 }] })
+const trackMembers = Effect.fnUntraced(function* ({ node, own }: Leading, self: Partition) {
+  while (Equal.equals(contactsOf(node.view()), self.members)) yield* Effect.sleep("1 second")
+  yield* own.Learn({ directory: [{ ...self, members: contactsOf(node.view()), version: self.version + 1 }] })
 })
 
-function* tasksOf(duty: Leading, { own: owned, restoreIndex, state }: Ownership): Generator<Task> {
-  const [{ actors, local, members, own }, { directory, from, samples, split }] = [duty, state]
+function* tasksOf(duty: Leading, { own: owned, restoreIndex, state }: PartitionState): Generator<Task> {
+  const [{ actors, local, node, own }, { directory, from, samples, split }] = [duty, state]
   if (directory.length === 0 || state.isReplaced) return
   const self = ownerOf(directory, from)
   // A restored cluster may be a copy for a test, and must leave the partitions of its source alone.
-  if (self.id !== members.identity().id) {
+  if (self.id !== node.clusterId()) {
     if (owned !== undefined || split === null || restoreIndex === state.restoreIndex) return
     const run = own.Undo({ target: split.target.id, problem: "the cluster was restored from a backup" })
     return yield { what: "undo a split", given: [], run }
@@ -112,9 +109,9 @@ function* tasksOf(duty: Leading, { own: owned, restoreIndex, state }: Ownership)
 }
 
 /** Tells the node's client of the other partitions, and returns whether there are any. Until then, it takes itself for the first. */
-const inform = ({ local, members, partitions }: Leading): boolean => {
+const inform = ({ local, node, partitions }: Leading): boolean => {
   const { directory, from } = local.ownership.state
-  const isOneOfMany = directory.length > 1 && ownerOf(directory, from).id === members.identity().id
+  const isOneOfMany = directory.length > 1 && ownerOf(directory, from).id === node.clusterId()
   if (isOneOfMany) partitions.learn(directory, from)
   return isOneOfMany
 }
@@ -135,18 +132,19 @@ const lead = Effect.fnUntraced(function* (duty: Leading) {
 }, Effect.scoped)
 
 /** Keeps the node's client informed, and does the leader's tasks whenever this node leads, until the scope closes. */
-export const run = Effect.fnUntraced(function* (services: Services, settings: Settings) {
-  const { partition: local } = yield* Replica
-  if (!(local instanceof LocalPartition)) return
-  const [members, log, own] = [yield* Members, yield* ReplicatedLog, yield* Partitions.client]
+export const run = Effect.fnUntraced(function* (services: ReadonlyArray<ReplicatedService.Any>, node: Node) {
+  const local = localOf(yield* Replica)
+  if (local === undefined) return
+  const log = yield* ReplicatedLog
+  const own = yield* Partitions.client
   const partitions = (yield* ReplicatedClient).partitions ?? violated("the client of a node knows no partitions")
   const actors = services.filter(placementOf).map(({ name }) => contractOf(name))
-  const handOver = makeHandOver(members.self.id, partitions.home, log)
-  const duty = { credentials: credentialsOf(settings), local, partitions, own, members, actors, handOver }
+  const handOver = makeHandOver(node.id, partitions.home, log)
+  const duty = { credentials: credentialsOf(node), local, partitions, own, node, actors, handOver }
   yield* Effect.forkScoped(Stream.runForEach(local.changes, () => Effect.sync(() => inform(duty))))
-  yield* Effect.forkScoped(checkAtStart(duty, members, () => inform(duty)))
+  yield* Effect.forkScoped(checkAtStart(duty, () => inform(duty)))
   yield* log.leaderChanges.pipe(
-    Stream.map(Option.contains(members.self.id)),
+    Stream.map(Option.contains(node.id)),
     Stream.changes,
     Stream.switchMap((leads) => leads ? Stream.fromEffect(lead(duty)) : Stream.empty),
     Stream.runDrain,

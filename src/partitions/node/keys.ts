@@ -9,8 +9,8 @@
  */
 import { Effect } from "effect"
 import { violated } from "../../internal/invariant.ts"
-import type { Samples } from "../../replicated/wire/partitions.ts"
-import { PartitionRefused, Partitions } from "../../services/partitions/contract.ts"
+import { PartitionRefused, Partitions } from "../contract.ts"
+import type { Samples } from "../state.ts"
 import { clientAt, type Duty } from "./duty.ts"
 
 const ownSample = ({ local }: Duty, name: string): Samples[number] =>

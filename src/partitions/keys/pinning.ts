@@ -5,7 +5,7 @@
  */
 import { Context, Effect } from "effect"
 import { lazy } from "../../internal/lazy.ts"
-import { placementOf } from "../../replicated/machine/partitions/Placement.ts"
+import { placementOf } from "../../replicated/machine/service/Placement.ts"
 import type { AnyContract } from "../../replicated/machine/service/Service.ts"
 
 type Fingerprints = typeof import("./fingerprint.ts")

@@ -4,35 +4,34 @@
  * @module
  */
 import { Schema } from "effect"
-import * as Wire from "../../wire/partitions.ts"
-import type { Call } from "../Batch.ts"
-import { storedStateOf } from "../deploy/Upkeep.ts"
-import type { MachineState } from "../MachineState.ts"
-import type { ServiceInstance } from "../ServiceInstance.ts"
-import type { Data, StoredState } from "../stored/StoredState.ts"
+import * as Wire from "../../replicated/wire/partitions.ts"
+import type { Call } from "../../replicated/machine/Batch.ts"
+import { storedStateOf } from "../../replicated/machine/deploy/Upkeep.ts"
+import type { Effects, Machine } from "../../replicated/machine/Ownership.ts"
+import type { ServiceInstance } from "../../replicated/machine/ServiceInstance.ts"
+import type { Data, StoredState } from "../../replicated/machine/stored/StoredState.ts"
+import { Joining, Samples, type State } from "../state.ts"
 import { hasRows, misplacementOf } from "./fit.ts"
 import { applyTo, type Page, parse } from "./Page.ts"
 
-interface Effects {
-  readonly states: ReadonlyMap<ServiceInstance, StoredState>
-  readonly remembered: Page["remembered"]
-}
+/** The data of all services, also of those that this node lacks. */
+export type Records = ReadonlyMap<string, { readonly data: Data }>
 
 const none: Effects = { states: new Map(), remembered: [] }
 
 const hasText = Schema.is(Schema.Struct({ text: Schema.String, isLast: Schema.optionalKey(Schema.Boolean) }))
-const hasSamples = Schema.is(Wire.Joining)
-const hasSample = Schema.is(Schema.Struct({ sample: Wire.Samples.value }))
+const hasSamples = Schema.is(Joining)
+const hasSample = Schema.is(Schema.Struct({ sample: Samples.value }))
 
 const cure = "start the new nodes with the program of the others"
 
-const instanceOf = ({ services }: MachineState, name: string): ServiceInstance => {
+const instanceOf = ({ services }: Machine, name: string): ServiceInstance => {
   const instance = services.get(name)
   if (instance?.service.placement === undefined) throw new Error(`the new nodes lack the actors "${name}": ${cure}`)
   return instance
 }
 
-const ofPage = (machine: MachineState, { changes, remembered }: Page): Effects => {
+const ofPage = (machine: Machine, { changes, remembered }: Page): Effects => {
   const states = new Map<ServiceInstance, StoredState>()
   for (const change of changes) {
     const instance = instanceOf(machine, change.service)
@@ -46,10 +45,10 @@ const ofPage = (machine: MachineState, { changes, remembered }: Page): Effects =
 /** What a call of the service of partitions changes elsewhere if it succeeds. Throws if it must not run. */
 export const effectsOf = (
   { payload, procedure }: Call,
-  machine: MachineState,
-  records: ReadonlyMap<string, { readonly data: Data }>,
+  { incoming }: State,
+  machine: Machine,
+  records: Records,
 ): Effects => {
-  const incoming = machine.ownership?.state.incoming
   if (procedure === "Join" && hasSamples(payload)) {
     const used = records.entries().find(([name, { data }]) => name !== Wire.service && data.stored !== undefined)
     if (used && !incoming) throw new Error(`the new nodes have data of "${used[0]}": start them on empty disks`)

@@ -6,25 +6,26 @@
 import { Effect, Queue, Result, type Scope, Stream } from "effect"
 import { violated } from "../../internal/invariant.ts"
 import type { Range } from "../../model/Partition.ts"
-import type { Obstacle } from "../machine/Obstacle.ts"
-import { mayReplace, misplacementOf } from "../machine/partitions/fit.ts"
-import { type Ownership, starting } from "../machine/partitions/Ownership.ts"
-import { Transfer } from "../machine/partitions/Transfer.ts"
-import type { InstalledState } from "../machine/InstalledState.ts"
-import type { Compiled } from "../machine/service/Procedure.ts"
-import type { WriteSet } from "../machine/WriteSet.ts"
-import type { Samples } from "../wire/partitions.ts"
+import type { Obstacle } from "../../replicated/machine/Obstacle.ts"
+import type { RunningReplica } from "../../replicated/replica/Replica.ts"
+import { mayReplace, misplacementOf } from "../machine/fit.ts"
+import { partitionOf, type PartitionState, starting } from "../machine/PartitionState.ts"
+import { Transfer } from "../machine/Transfer.ts"
+import type { Installed, Observer, Signals } from "../../replicated/machine/Ownership.ts"
+import type { Compiled } from "../../replicated/machine/service/Procedure.ts"
+import type { WriteSet } from "../../replicated/machine/WriteSet.ts"
+import type { Samples } from "../state.ts"
 
 /** Only a replica that runs the service of partitions has one. */
-export class LocalPartition {
-  private readonly machine: InstalledState
+export class LocalPartition implements Observer {
+  private readonly machine: Installed
   private readonly transfers = new Set<Transfer>()
-  private readonly listeners = new Set<(ownership: Ownership) => void>()
+  private readonly listeners = new Set<(ownership: PartitionState) => void>()
   private readonly onRangeChange: () => void
   private readonly onChecked: () => void
-  private told: Ownership
+  private told: PartitionState
 
-  constructor(machine: InstalledState, onRangeChange: () => void, onChecked: () => void) {
+  constructor(machine: Installed, { onChecked, onRangeChange }: Signals) {
     this.machine = machine
     this.onRangeChange = onRangeChange
     this.onChecked = onChecked
@@ -32,13 +33,13 @@ export class LocalPartition {
     this.told = this.ownership
   }
 
-  get ownership(): Ownership {
-    return this.machine.ownership ?? violated("the replica has no service of partitions")
+  get ownership(): PartitionState {
+    return partitionOf(this.machine) ?? violated("the replica has no service of partitions")
   }
 
   /** The ownership, now and after each change. A slow reader gets only the latest. */
-  readonly changes: Stream.Stream<Ownership> = Stream.callback((queue) => {
-    const listener = (ownership: Ownership) => void Queue.offerUnsafe(queue, ownership)
+  readonly changes: Stream.Stream<PartitionState> = Stream.callback((queue) => {
+    const listener = (ownership: PartitionState) => void Queue.offerUnsafe(queue, ownership)
     return Effect.map(whileIn(this.listeners, listener), () => listener(this.ownership))
   }, { bufferSize: 1, strategy: "sliding" })
 
@@ -148,6 +149,10 @@ export class LocalPartition {
     for (const listener of this.listeners) listener(ownership)
   }
 }
+
+/** The partition of a replica, if that runs the service of partitions. */
+export const localOf = ({ partition }: RunningReplica): LocalPartition | undefined =>
+  partition instanceof LocalPartition ? partition : undefined
 
 const whileIn = <A>(set: Set<A>, item: A): Effect.Effect<A, never, Scope.Scope> =>
   Effect.as(Effect.acquireRelease(Effect.sync(() => set.add(item)), () => Effect.sync(() => set.delete(item))), item)

@@ -11,7 +11,7 @@ import * as Each from "../../replicated/client/partitions/each.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import type { ReplicatedClientService as Client } from "../../replicated/client/ReplicatedClientService.ts"
 import type { Report } from "../../replicated/wire/partitions.ts"
-import { noPartitions, PartitionRefused, Partitions } from "./contract.ts"
+import { noPartitions, PartitionRefused, Partitions } from "../contract.ts"
 
 export const contactsOf = ({ members }: View): ReadonlyArray<Contact> =>
   members.map(({ address, node }) => ({ node, address }))

@@ -9,7 +9,7 @@ import type * as Rpc from "effect/rpc/Rpc"
 import type { Fields } from "../../../internal/functionText.ts"
 import type { Key } from "../../../model/table/Key.ts"
 import type { Stored } from "../../../model/table/Rows.ts"
-import type { AnyContract } from "../service/Service.ts"
+import type { AnyContract } from "./Service.ts"
 
 /** Finds the bucket of a call in the JSON of its payload. */
 export interface BucketOf {
@@ -61,6 +61,8 @@ export interface Placement {
   readonly mindsOrder: (keys: ReadonlyArray<string>) => boolean
   /** Why the function no longer leads to the bucket of this key; `undefined` if it does. */
   readonly driftOf: (key: string) => string | undefined
+  /** The places of the tables with its actors, and with their messages for other partitions. A status shows their sizes. */
+  readonly counted: Record<"actors" | "outgoingMessages", ReadonlyArray<string>>
   /** Some keys of this state, and some made-up ones. */
   readonly sampleKeys: (state: Stored | undefined) => ReadonlyArray<string>
 }
