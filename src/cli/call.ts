@@ -8,7 +8,6 @@ import { escapeLines } from "../internal/escape.ts"
 import type { Procedure } from "../replicated/client/calls.ts"
 import { ReplicatedClient } from "../replicated/client/ReplicatedClient.ts"
 import * as ClusterVersion from "../replicated/machine/log/ClusterVersion.ts"
-import { saysItWrites } from "../replicated/wire/wording.ts"
 import { failure } from "./failure.ts"
 import { print, printError } from "./output.ts"
 
@@ -30,7 +29,7 @@ export const call = Effect.fnUntraced(function* (asked: Procedure) {
   // Only the nodes know which procedures are read-only. A query changes nothing, so it comes first.
   const exit = yield* client.query(asked, "linearizable").pipe(
     Effect.map(({ exit }) => exit),
-    Effect.catchTag("Rejected", (error) => saysItWrites(error.problem) ? client.call(asked) : Effect.fail(error)),
+    Effect.catchTag("Rejected", (error) => error.code === "NotReadOnly" ? client.call(asked) : Effect.fail(error)),
     // A Schema reports its faults on several lines.
     Effect.catchTag("Rejected", ({ message }) => failure(message.replace(/\n\s*/g, " "))),
   )

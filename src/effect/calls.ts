@@ -5,14 +5,12 @@
  */
 import { Array as Arr, Clock, Effect, Predicate, Schedule, type Scope } from "effect"
 import { monotonicMs } from "../internal/time/monotonicMs.ts"
-import { Rejected, Unavailable } from "../replicated/client/errors.ts"
+import { hasCode } from "../replicated/client/errors.ts"
 import { ReplicatedClient } from "../replicated/client/ReplicatedClient.ts"
-import { saysNoProcedure } from "../replicated/wire/wording.ts"
 import { maxRowsPerCall } from "../services/limits.ts"
 
 /** Whether a call was refused because some node runs an older version of Synod. */
-const isTooNew = (error: unknown): boolean =>
-  (error instanceof Rejected || error instanceof Unavailable) && saysNoProcedure(error.problem)
+const isTooNew = (error: unknown): boolean => hasCode(error, "NoProcedure")
 
 /**
  * Makes a call, or its older form while some node does not know it. A process with an embedded node gets its new client

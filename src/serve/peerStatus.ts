@@ -12,16 +12,17 @@ import { Unavailable } from "../replicated/client/errors.ts"
 import { expireAll } from "../replicated/client/PendingRequest.ts"
 import { Link } from "../replicated/client/Link.ts"
 import * as Catalogs from "../replicated/machine/service/catalog.ts"
+import { codeOfRejection } from "../replicated/wire/codes.ts"
 import {
   type AskStatus,
   AwaitLeader,
   Query,
+  type RejectionCode,
   type Request,
   type Response,
   type Status,
 } from "../replicated/wire/messages.ts"
 import type { Catalog, ServiceVersion } from "../replicated/wire/Status.ts"
-import { saysItWrites, saysNoService } from "../replicated/wire/wording.ts"
 import type { Reach } from "./membership/lookUp.ts"
 
 /** Sends a request to the node. */
@@ -29,20 +30,25 @@ type Ask = (request: (id: number) => Request) => Effect.Effect<Response, Unavail
 
 const all = { concurrency: "unbounded" } as const
 
-/** The node's objection to a query of the procedure; "" if it has none. A query changes nothing. */
-const objectionTo = (ask: Ask, service: string, procedure: string): Effect.Effect<string, Unavailable> =>
+/** The node's objection to a query of the procedure, if it has one. A query changes nothing. */
+const objectionTo = (
+  ask: Ask,
+  service: string,
+  procedure: string,
+): Effect.Effect<RejectionCode | undefined, Unavailable> =>
   Effect.flatMap(
     ask((id) => Query({ id, service, procedure, payload: null, consistency: "stale" })),
     (response) =>
       response._tag === "Unavailable"
         ? new Unavailable({ problem: response.why })
-        : Effect.succeed(response._tag === "Invalid" ? response.problem : ""),
+        : Effect.succeed(response._tag === "Invalid" ? codeOfRejection(response) : undefined),
   )
 
 const serviceAt = Effect.fnUntraced(function* (ask: Ask, { name, payloads = {} }: ServiceVersion) {
   const objections = yield* Effect.all(Record.map(payloads, (_, procedure) => objectionTo(ask, name, procedure)), all)
-  if (Record.some(objections, saysNoService)) return []
-  return [{ name, version: "unknown", payloads: Record.map(Record.filter(objections, saysItWrites), () => null) }]
+  if (Record.some(objections, (code) => code === "NoService")) return []
+  const writing = Record.filter(objections, (code) => code === "NotReadOnly")
+  return [{ name, version: "unknown", payloads: Record.map(writing, () => null) }]
 })
 
 /** The part of a catalog that a node has too, if it is too old to describe its services. Its payloads stay unknown. */

@@ -79,7 +79,7 @@ export const counted = (name: string, attributes: Record<string, string> = {}): 
 export const refusing = (problem: string, ...procedures: ReadonlyArray<string>) =>
   Effect.updateService(ReplicatedClient, (client) => {
     const refuse = ({ procedure, service }: { readonly service: string; readonly procedure: string }) =>
-      new Rejected({ service, procedure, problem })
+      new Rejected({ service, procedure, problem, code: "NoProcedure" })
     return {
       ...client,
       call: (asked) => procedures.includes(asked.procedure) ? refuse(asked) : client.call(asked),

@@ -206,7 +206,14 @@ describe("KeyValueStore", () => {
     alone(function* () {
       const client = yield* ReplicatedClient
       const lack = (procedure: string) =>
-        Effect.fail(new Rejected({ service: "EffectValues", procedure, problem: `it has no procedure "${procedure}"` }))
+        Effect.fail(
+          new Rejected({
+            service: "EffectValues",
+            procedure,
+            code: "NoProcedure",
+            problem: `it has no procedure "${procedure}"`,
+          }),
+        )
       const store = yield* Effect.provideService(opened, ReplicatedClient, {
         ...client,
         call: (asked) => asked.procedure === "Replace" ? lack("Replace") : client.call(asked),

@@ -100,7 +100,7 @@ const arrowCases: ReadonlyArray<Case> = [
     `import type { Replica } from "../replica/Replica.ts"`,
     "1: is in replicated/client and imports src/replicated/replica/Replica.ts, which is in replicated/replica",
   ),
-  about(arrows, "src/replicated/machine/stored/State.ts")(
+  about(arrows, "src/replicated/machine/Batch.ts")(
     `import "../wire/messages.ts"\nimport "../client/errors.ts"`,
     "2: is in replicated/machine and imports src/replicated/client/errors.ts, which is in replicated/client",
   ),

@@ -7,10 +7,9 @@
 import { Cause, Clock, Effect, Latch, Predicate, type Scope, Stream } from "effect"
 import { messageOf } from "../../internal/messageOf.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
-import { OutcomeUnknown, Unavailable } from "../../replicated/client/errors.ts"
+import { hasCode, OutcomeUnknown, Unavailable } from "../../replicated/client/errors.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import type { ReplicatedClientService } from "../../replicated/client/ReplicatedClientService.ts"
-import { saysNoProcedure, saysNoService } from "../../replicated/wire/wording.ts"
 import type { Owner } from "./Lease.ts"
 import { findLeader, keepAdopting } from "./legacy.ts"
 import { leaseMs } from "./limits.ts"
@@ -74,13 +73,13 @@ export class Feed {
     const error = Cause.squash(cause)
     const problem = problemOf(error)
     const line = `cannot take the jobs of ${this.type}, and keeps trying: ${problem}`
-    if (saysNoProcedure(problem) && !this.hasMetOlder) {
+    if (hasCode(error, "NoProcedure") && !this.hasMetOlder) {
       this.hasMetOlder = true
       return Effect.logInfo(`leaves the jobs of ${this.type} to older workers, until their nodes are upgraded`)
     }
     // A node reports by itself that it reaches no majority.
     const isOutage = error instanceof Unavailable ? error.isRefused !== true : error instanceof OutcomeUnknown
-    if (isOutage || saysNoService(problem) || saysNoProcedure(problem) || line === this.warning) {
+    if (isOutage || hasCode(error, "NoService", "NoProcedure") || line === this.warning) {
       return Effect.logDebug(line)
     }
     this.warning = line
@@ -114,7 +113,7 @@ const follow = Effect.fnUntraced(function* (job: string, source: Source, feed: F
   yield* persist(
     Stream.runForEach(source.live._demand({ job }), hear).pipe(
       Effect.onError(lose),
-      Effect.tapError((error) => saysNoProcedure(problemOf(error)) ? findLeader : Effect.void),
+      Effect.tapError((error) => hasCode(error, "NoProcedure") ? findLeader : Effect.void),
     ),
   )
   yield* persist(keepAdopting(job, source))

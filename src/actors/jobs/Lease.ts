@@ -8,7 +8,6 @@ import { retryThroughOutage } from "../../effect/calls.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import type { CallError } from "../../replicated/client/errors.ts"
 import type { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
-import { saysNoProcedure } from "../../replicated/wire/wording.ts"
 import type { Intake } from "./Intake.ts"
 import { pieceLength, renewalMs, trustedMs } from "./limits.ts"
 import type { Claimed, Held, Outcome, Source } from "./procedures.ts"
@@ -94,7 +93,7 @@ export class Lease {
       "Rejected",
       // An older version has come to lead. It takes a result, but does not stop another attempt for it.
       (error) =>
-        outcome._tag === "Ended" && saysNoProcedure(error.problem) && this.leftMs > 0
+        outcome._tag === "Ended" && error.code === "NoProcedure" && this.leftMs > 0
           ? Effect.as(client._finish({ entry: held.entry, id: held.id, ...outcome.ending }), true)
           : Effect.fail(error),
     )

@@ -5,8 +5,7 @@
  */
 import { Config, Effect, Option, Record } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
-import { Rejected } from "../../replicated/client/errors.ts"
-import { saysNoProcedure, saysNoService } from "../../replicated/wire/wording.ts"
+import { hasCode, Rejected } from "../../replicated/client/errors.ts"
 import * as Jobs from "../../services/stores/queue/operators.ts"
 import { toMs } from "../../services/stores/rows.ts"
 import * as Executions from "../../services/stores/workflow/operators.ts"
@@ -21,7 +20,7 @@ const ask = (at: Client | PartitionClient, command: StoreCall<void>) => {
   const explained = Effect.mapError(
     command,
     (error) =>
-      error instanceof Rejected && (saysNoService(error.problem) || saysNoProcedure(error.problem))
+      error instanceof Rejected && hasCode(error, "NoService", "NoProcedure")
         ? new Error("a node is too old for this command: upgrade every node first (see synod status)")
         : error,
   )

@@ -14,7 +14,6 @@ import { buckets, type Partition } from "../../model/Partition.ts"
 import type { Cursor } from "../../model/Table.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import { service as partitionsService } from "../../replicated/wire/partitions.ts"
-import { saysNoProcedure } from "../../replicated/wire/wording.ts"
 import * as Letters from "../../partitions/letters.ts"
 import { allClusters, atPartition } from "../deployment.ts"
 import { failure } from "../failure.ts"
@@ -44,7 +43,7 @@ const concurrency = 16
 const isActor = (service: string): StoreCall<boolean> =>
   Effect.flatMap(contractOf(service).client, ({ _messages }) => _messages({ limit: 1, onlyFaulty: true })).pipe(
     Effect.as(true),
-    Effect.catchTag("Rejected", (error) => saysNoProcedure(error.problem) ? Effect.succeed(false) : Effect.fail(error)),
+    Effect.catchTag("Rejected", (error) => error.code === "NoProcedure" ? Effect.succeed(false) : Effect.fail(error)),
   )
 
 /** The one type of actor that the operator has named, or else all that answer. `lack` names those that do not. */

@@ -10,7 +10,6 @@ import { workApart } from "../../actors/jobs/worker.ts"
 import { loggers } from "../../internal/logging.ts"
 import { containProgram } from "../../internal/strays/ownProcess.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
-import { saysNoProcedure } from "../../replicated/wire/wording.ts"
 import { singletonsOf } from "../../serve/services.ts"
 import { HostCommand } from "../../services/workers.ts"
 import { Extensions } from "../Extensions.ts"
@@ -42,7 +41,7 @@ const checkAccess = ({ name, users }: Work) =>
       Effect.flatMap(sourceOf(user).client, ({ _demand }) => _demand({ job: name })).pipe(
         Effect.timeoutOption("1 second"),
         Effect.catchIf((error) => error._tag === "Unavailable" && error.isRefused !== true, () => Effect.void),
-        Effect.catchIf((error) => error._tag === "Rejected" && saysNoProcedure(error.problem), () => failure(hidden)),
+        Effect.catchIf((error) => error._tag === "Rejected" && error.code === "NoProcedure", () => failure(hidden)),
       ),
   )
 

@@ -7,7 +7,6 @@ import { Clock, Effect, Stream } from "effect"
 import { knobs } from "../../internal/knobs.ts"
 import { ownerOf, type Partition, type Range } from "../../model/Partition.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
-import { saysNoProcedure } from "../../replicated/wire/wording.ts"
 import type { Channel, contractOf, Counter, Held } from "../letters.ts"
 import { clientAt, type Duty } from "./duty.ts"
 
@@ -76,7 +75,7 @@ const liftHolds = Effect.fnUntraced(function* (duty: Duty, { client, live }: Act
     Effect.catchTag(
       there["~letters.Over"]({ held }),
       "Rejected",
-      (error) => saysNoProcedure(error.problem) ? Effect.succeed(held) : Effect.fail(error),
+      (error) => error.code === "NoProcedure" ? Effect.succeed(held) : Effect.fail(error),
     )
   const first = live["~letters.Held"]({ range, after: null })
   while (true) {

@@ -21,10 +21,11 @@ const { service } = Wire
 
 /** Nodes without views take these queries for those of an unknown service. */
 const explain = (error: QueryError): QueryError =>
-  error._tag === "Rejected" && error.problem.includes(`"${service}"`)
+  error._tag === "Rejected" && error.code === "NoService"
     ? new Rejected({
       service,
       procedure: error.procedure,
+      code: "NoService",
       problem: "a node runs a version whose members are fixed: upgrade all nodes",
     })
     : error
@@ -33,7 +34,10 @@ const ask = Effect.fnUntraced(function* <A>(procedure: Wire.Procedure, payload: 
   const client = yield* ReplicatedClient
   const { exit } = yield* Effect.mapError(client.query({ service, procedure, payload }, "linearizable"), explain)
   const read = <B>({ decode }: SchemaCodec<B>, json: Schema.Json) =>
-    Effect.mapError(decode(json), ({ message }) => new Rejected({ service, procedure, problem: message }))
+    Effect.mapError(
+      decode(json),
+      ({ message }) => new Rejected({ service, procedure, problem: message, code: "BadRequest" }),
+    )
   if (exit._tag === "Died") return yield* Effect.die(new Error(exit.defect))
   return exit._tag === "Success" ? yield* read(success, exit.value) : yield* (yield* read(Wire.refusal, exit.error))
 })

@@ -3,11 +3,11 @@
  *
  * @module
  */
-import { Schema } from "effect"
 import { invariant } from "../../internal/invariant.ts"
 import { knobs } from "../../internal/knobs.ts"
 import type { Deadlines } from "../../internal/time/Deadlines.ts"
-import { RejectionCode, type Request, type Response } from "../wire/messages.ts"
+import { codeOfRejection } from "../wire/codes.ts"
+import type { Request, Response } from "../wire/messages.ts"
 import type { Rejected, TokenRefused } from "./errors.ts"
 import { maxInFlight } from "./limits.ts"
 
@@ -19,13 +19,11 @@ export type Answer = Exclude<Response, { readonly _tag: "NotLeader" | "Unknown" 
 /** What the error `Rejected` says besides the name of the procedure. */
 export type Rejection = Pick<Rejected, "problem" | "reason" | "code">
 
-const isKnown = Schema.is(RejectionCode)
-
 /** The fields of `Rejected` for an answer that does not serve a request, which `what` names. */
 export const rejectionOf = (answer: Answer, what: string): Rejection => {
-  if (answer._tag !== "Invalid") return { problem: `it answered ${answer._tag} to ${what}` }
-  const { code, problem, reason } = answer
-  return { problem, ...reason !== undefined && reason !== "Token" && { reason }, ...isKnown(code) && { code } }
+  if (answer._tag !== "Invalid") return { problem: `it answered ${answer._tag} to ${what}`, code: "BadRequest" }
+  const { problem, reason } = answer
+  return { problem, ...reason !== undefined && reason !== "Token" && { reason }, code: codeOfRejection(answer) }
 }
 
 /** One attempt of a request: the link that carries it, and its id there. */

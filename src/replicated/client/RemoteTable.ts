@@ -7,7 +7,6 @@ import { Effect, Schema } from "effect"
 import type { Exit } from "../wire/messages.ts"
 import * as Wire from "../wire/rows.ts"
 import { procedures, RowsRefused } from "../wire/rows.ts"
-import { saysNoProcedure, saysNoService } from "../wire/wording.ts"
 import type { Procedure } from "./calls.ts"
 import type { CallError, QueryError } from "./errors.ts"
 import type { ReplicatedClientService as Client } from "./ReplicatedClientService.ts"
@@ -31,9 +30,9 @@ const tooOld = "the leader is too old to show or change rows: upgrade every node
 
 const explained = <E extends CallError>(error: E): E | RowsRefused => {
   if (error._tag !== "Rejected" || error.reason === "KeyReused") return error
-  const { problem } = error
-  if ([Wire.noOperator, Wire.noWriteSets].includes(problem)) return new RowsRefused({ reason: "Unsupported", problem })
-  const isOld = saysNoProcedure(problem) || (saysNoService(problem) && problem.includes(Wire.directoryService))
+  const { code, problem, service } = error
+  if (code === "Unsupported") return new RowsRefused({ reason: "Unsupported", problem })
+  const isOld = code === "NoProcedure" || (code === "NoService" && service === Wire.directoryService)
   return new RowsRefused(isOld ? { reason: "Unsupported", problem: tooOld } : { reason: "Invalid", problem })
 }
 

@@ -4,6 +4,7 @@
  * @module
  */
 import { Schema } from "effect"
+import { codeOfRefusal } from "../wire/codes.ts"
 import { RefusalCode, RejectionCode, type Unavailable as Refusal } from "../wire/messages.ts"
 import { Moved } from "../wire/partitions.ts"
 import { Position } from "../wire/watches.ts"
@@ -27,11 +28,16 @@ export class Unavailable extends Schema.TaggedError<Unavailable>()("Unavailable"
   /** The cluster has refused the call for now, and other nodes would too. */
   isRefused: Schema.optionalKey(Schema.Boolean),
   /**
-   * The kind of that refusal.
+   * The kind of that refusal. Each has one.
    *
    * - "NoRoom": the call would add to a backlog that is full. Let it drain first.
    * - "NoTime": its handler was stopped early, because that procedure has just run endlessly for other actors. Try again in a minute.
    * - "CallerChanged": its key was used before a deploy changed the fields of callers, perhaps by this caller.
+   * - "NodeFull": a node has no memory or disk space for more data.
+   * - "CannotServe": the nodes' program does not fit the stored data, or their partition waits for an operator.
+   * - "NoProcedure": another member would have to run the call too, and lacks its procedure.
+   * - "Moved": see `moved`.
+   * - "Refused": any other reason.
    */
   code: Schema.optionalKey(RefusalCode),
   /** The client's scope has closed, so only another client can try again. */
@@ -53,11 +59,9 @@ export class Unavailable extends Schema.TaggedError<Unavailable>()("Unavailable"
   }
 }
 
-const isKnown = Schema.is(RefusalCode)
-
 /** The error for a final refusal. */
 export const refused = ({ code, moved, why }: Pick<Refusal, "code" | "moved" | "why">): Unavailable =>
-  new Unavailable({ problem: why, isRefused: true, ...isKnown(code) && { code }, ...moved && { moved } })
+  new Unavailable({ problem: why, isRefused: true, code: codeOfRefusal({ code, moved, why }), ...moved && { moved } })
 
 /** The error of every request after the client's scope has closed. */
 export const clientClosed: Unavailable = new Unavailable({ problem: "the client is closed", isClosed: true })
@@ -93,8 +97,16 @@ export class SessionExpired extends Schema.TaggedError<SessionExpired>()("Sessio
 
 /**
  * The replicas refuse the request, and nothing was done. Either they run another version of the service, without this
- * procedure or with another Schema for its payload, or the payload is too large. With the `code` "TooLarge", it is the answer
- * or a change that exceeds a limit, and asking again will not help.
+ * procedure or with another Schema for its payload, or the payload is too large. Its `code` says which:
+ *
+ * - "NoService" and "NoProcedure": the nodes have none of that name.
+ * - "NotReadOnly": the procedure was queried, and must be called.
+ * - "BadPayload": the payload does not match its Schema, or is too long or too deep.
+ * - "Forbidden": the procedure is internal, or needs a token.
+ * - "Unsupported": the cluster's protocol has no such requests.
+ * - "TooLarge": the answer or a change exceeds a limit, and asking again will not help.
+ * - "KeyReused", "Aborted" and "Refused": as `reason`.
+ * - "BadRequest": any other fault of the request.
  *
  * `reason` is "KeyReused" if the call's idempotency key belongs to another payload. "Aborted" stays within `Transaction.run`,
  * which tries again. "Refused" means that a cluster whose nodes may lie does not allow the request, or its caller. If
@@ -144,6 +156,10 @@ export class ChangesCompacted extends Schema.TaggedError<ChangesCompacted>()("Ch
       : `the changes of ${this.service} are kept from index ${this.first} on: ${cure}`
   }
 }
+
+/** Whether an error is a refusal with one of these codes. */
+export const hasCode = (error: unknown, ...codes: ReadonlyArray<RefusalCode | RejectionCode>): boolean =>
+  (error instanceof Rejected || error instanceof Unavailable) && error.code !== undefined && codes.includes(error.code)
 
 /** The errors of a query. */
 export type QueryError = Unavailable | Rejected | TokenRefused

@@ -105,7 +105,8 @@ class PendingWatch extends PendingRequest {
         const { exit } = answer
         const problem = exit._tag === "Died" ? exit.defect : "its middleware denied it"
         const denial = exit._tag === "Failure" && { denial: exit.error }
-        return this.fail(new Rejected({ service, procedure: "watch", problem, ...denial }))
+        const code = denial ? "Forbidden" : "BadRequest"
+        return this.fail(new Rejected({ service, procedure: "watch", problem, code, ...denial }))
       }
       case "TokenRefused":
         return this.fail(answer)
@@ -176,7 +177,7 @@ export const watch = (
   if (from !== null && !(Number.isSafeInteger(from) && from >= 0)) {
     // A node would treat such a request as malformed, and close the connection.
     const problem = `changes are numbered from 1 on; watch from a whole number that is not negative, not from ${from}`
-    return Stream.fail(new Rejected({ service, procedure: "watch", problem }))
+    return Stream.fail(new Rejected({ service, procedure: "watch", problem, code: "BadRequest" }))
   }
   return streamOf(open, () => new PendingWatch(watched, route, waits), (pending) => pending.begin())
 }

@@ -20,6 +20,7 @@ export interface Obstacle {
 /** Refuses a request. During a deploy, another member may run a version that can serve it. */
 export const refusalFor = ({ isLasting, ...rest }: Obstacle, isDeploying: () => boolean): Omit<Unavailable, "id"> => ({
   _tag: "Unavailable",
+  ...isLasting && rest.moved === undefined && { code: "CannotServe" },
   ...rest,
   ...isLasting && (rest.moved !== undefined || rest.code !== undefined || !isDeploying()) && { isFinal: true },
 })

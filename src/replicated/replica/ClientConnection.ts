@@ -189,7 +189,11 @@ export class ClientConnection implements Connection {
     }
     // Each procedure of an open service has a guard. The replica's own refusal would list them all.
     if (guest !== undefined) {
-      return this.refuse(id, `service "${service}" has no procedure "${request.procedure}"; check its name`)
+      return this.refuse(
+        id,
+        `service "${service}" has no procedure "${request.procedure}"; check its name`,
+        "NoProcedure",
+      )
     }
     if (isOfOperator(request)) {
       return admitOperator(this.with, request, this.client, (operator) => this.accept(request, operator))
@@ -236,7 +240,7 @@ export class ClientConnection implements Connection {
 
   private take(request: Invocation, accepted: Checked, requester: Requester, guard?: Guard): void {
     if (accepted.problem !== undefined) {
-      return requester.respond(messages.Invalid({ id: request.id, problem: accepted.problem }))
+      return requester.respond(messages.Invalid({ id: request.id, ...accepted }))
     }
     if (guard === undefined) return this.proceed(request, accepted, requester)
     this.middleware.invoke(request, accepted, guard, (middleware) => this.proceed(request, accepted, middleware))
@@ -372,8 +376,8 @@ export class ClientConnection implements Connection {
     this.waits.add(end)
   }
 
-  private refuse(id: number, problem: string): void {
-    this.respond(messages.Invalid({ id, problem }))
+  private refuse(id: number, problem: string, code: messages.RejectionCode = "BadRequest"): void {
+    this.respond(messages.Invalid({ id, problem, code }))
   }
 }
 
@@ -438,7 +442,8 @@ const refusalWhenFull = (
   const { procedure, service } = accepted.located
   if (parts.machine.ownership?.obstacleTo(service.service, procedure, call)?.moved !== undefined) return undefined
   const refusal = refusalOfGrowth(accepted, full, parts)
-  return refusal && responseTo(call, refusal)
+  const response = refusal && responseTo(call, refusal)
+  return response?._tag === "Unavailable" ? { ...response, code: "NodeFull" } : response
 }
 
 /**

@@ -341,7 +341,7 @@ const isReserved = (request: Call | Query): boolean => {
 
 /** The client gets `ChangeRefused` or `Rejected`, and retries neither. */
 const refusalOf = ({ id, service }: Call | Query, problem: string): Response => {
-  if (service !== Members.service) return Invalid({ id, problem })
+  if (service !== Members.service) return Invalid({ id, problem, code: "Forbidden" })
   const error = Members.refusal.encode(new ChangeRefused({ problem }))
   return Answered({ id, exit: { _tag: "Failure", error }, ageMs: 0 })
 }

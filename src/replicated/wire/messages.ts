@@ -183,8 +183,17 @@ export type NotLeader = typeof NotLeader.Type
 export const Leads = Message.make("Leads", { id: Count, leader: NodeId })
 export type Leads = typeof Leads.Type
 
-/** The refusals that programs can tell apart. The error `Unavailable` of a client describes each. */
-export const RefusalCode = Schema.Literals(["NoRoom", "NoTime", "CallerChanged"])
+/** The kinds of refusal. The error `Unavailable` of a client describes each. */
+export const RefusalCode = Schema.Literals([
+  "NoRoom",
+  "NoTime",
+  "CallerChanged",
+  "NodeFull",
+  "CannotServe",
+  "NoProcedure",
+  "Moved",
+  "Refused",
+])
 export type RefusalCode = typeof RefusalCode.Type
 
 /** The code of a refusal that only the client itself sees: the session of a call keeps too many answers. */
@@ -223,8 +232,20 @@ export type Unknown = typeof Unknown.Type
 export const NoSession = Message.make("NoSession", { id: Count })
 export type NoSession = typeof NoSession.Type
 
-/** The rejections that programs can tell apart besides their `reason`. The error `Rejected` of a client describes each. */
-export const RejectionCode = Schema.Literals(["TooLarge"])
+/** The kinds of rejection. The error `Rejected` of a client describes each. */
+export const RejectionCode = Schema.Literals([
+  "NoService",
+  "NoProcedure",
+  "NotReadOnly",
+  "BadPayload",
+  "Forbidden",
+  "Unsupported",
+  "TooLarge",
+  "KeyReused",
+  "Aborted",
+  "Refused",
+  "BadRequest",
+])
 export type RejectionCode = typeof RejectionCode.Type
 
 /**

@@ -148,6 +148,8 @@ export const statuses = { Invalid: 400, Protected: 403, NotFound: 404, Conflict:
 export class RowsRefused extends Schema.TaggedError<RowsRefused>()("RowsRefused", {
   reason: Schema.Literals(["Invalid", "Protected", "NotFound", "Conflict", "Changed", "Unsupported"]),
   problem: Schema.String,
+  /** "Moved" if another partition owns the row. A client follows that by itself. */
+  code: Schema.optionalKey(Schema.String),
   /** The position in its batch of the first row that is at fault, from 0, and its faults. */
   at: Schema.optionalKey(Schema.Natural),
   problems: Schema.optionalKey(Schema.Array(Problem)),
@@ -218,6 +220,13 @@ export const procedures = {
   put: call("Put", ofTable(Put.fields), Changed),
   delete: call("Delete", ofTable(Delete.fields), Changed),
   write: call("Write", ofTable(Batch.fields), Written),
+}
+
+/** Says which row a table refuses, and why. `at` is its position in its batch, from 0. */
+export const faultsInWords = (table: string, problems: ReadonlyArray<Problem>, at: number | undefined): string => {
+  const faults = problems.map(({ message, path }) => path.length === 0 ? message : `${path.join(".")}: ${message}`)
+  const which = at === undefined ? "the row" : `row ${at + 1} of the batch`
+  return `${table} refuses ${which}, and nothing has changed: ${faults.join("; ")}`
 }
 
 /** The refusal of a partition to judge or change the row of another. */

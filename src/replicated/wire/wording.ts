@@ -5,15 +5,6 @@
  * @module
  */
 
-/** Whether a node has refused a query because its procedure is not read-only. */
-export const saysItWrites = (problem: string): boolean => problem.endsWith("may change things: call it")
-
-/** Whether a node has refused a request because it does not run the service. */
-export const saysNoService = (problem: string): boolean => problem.startsWith("there is no service ")
-
-/** Whether a node has refused a request because it, or another node, does not know the procedure. */
-export const saysNoProcedure = (problem: string): boolean => problem.includes(' has no procedure "')
-
 /** Whether data is unreadable because the key of an actor has changed. No migration mends that. */
 export const saysKeyChanged = (problem: string): boolean => problem.includes("a key can never change")
 

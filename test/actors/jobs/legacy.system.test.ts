@@ -97,7 +97,12 @@ inCluster("jobs run, and are listed, while the indexes of an older outbox are st
 }, { services: reporting(early.job) })
 
 const lacks = (procedure: string) =>
-  new Rejected({ service: "Room", procedure, problem: `service "Room" has no procedure "${procedure}"` })
+  new Rejected({
+    service: "Room",
+    procedure,
+    code: "NoProcedure",
+    problem: `service "Room" has no procedure "${procedure}"`,
+  })
 
 const stalled = probe(() => Effect.void)
 const [stalledRoom, stalledInbox] = reporting(stalled.job)

@@ -123,7 +123,12 @@ it.effect("A cluster under PBFT, or an old leader, says why it refuses", () =>
     const call = client.call({ service: "Shop", procedure: "~rows.Delete", payload: { table: "Shop.users", key: "0" } })
     expect((yield* Effect.flip(call)).message).toContain("PBFT")
     const query = () =>
-      new Rejected({ service: "~rows", procedure: "", problem: 'there is no service "~rows"; there are Shop' })
+      new Rejected({
+        service: "~rows",
+        procedure: "",
+        code: "NoService",
+        problem: 'there is no service "~rows"; there are Shop',
+      })
     const { message } = yield* Effect.flip(Effect.provideService(Rows.tables, ReplicatedClient, { ...client, query }))
     expect(message).toContain("upgrade every node")
   }).pipe(Effect.provide(TestCluster.layer({ services: [Shop], protocols: [Pbft.pbft], protocol: "pbft" }))))

@@ -249,7 +249,7 @@ describe("a transaction with a mistake in its client", () => {
   test("names the cure if a node of a release takes its request for one of an unknown service", function* () {
     const client = yield* ReplicatedClient
     const query = ({ procedure, service }: Procedure) =>
-      Effect.fail(new Rejected({ service, procedure, problem: `there is no service "${service}"` }))
+      Effect.fail(new Rejected({ service, procedure, code: "NoService", problem: `there is no service "${service}"` }))
     const run = Transaction.run(Effect.provideService(put, ReplicatedClient, { ...client, query }))
     expect((yield* Effect.flip(run)).message).toContain("a version without transactions: upgrade all nodes")
   })

@@ -42,11 +42,10 @@ it.live("a client shows the code, also out of a transaction", () =>
     expect(yield* Effect.flip(Transaction.run(book))).toMatchObject(error)
   }).pipe(Effect.provide(refusedWith("NoRoom"))))
 
-it.live("a client takes a refusal whose code it does not know for one without a code", () =>
+it.live("a client takes a refusal whose code it does not know for one of no particular kind", () =>
   Effect.gen(function* () {
     const error = yield* Effect.flip(book)
-    expect(error).toMatchObject({ _tag: "Unavailable", problem: "the outbox is full" })
-    expect(error).not.toHaveProperty("code")
+    expect(error).toMatchObject({ _tag: "Unavailable", problem: "the outbox is full", code: "Refused" })
   }).pipe(Effect.provide(refusedWith("OfNextYear"))))
 
 it.live("HTTP answers 429 with Retry-After and the code, as its description says", () =>

@@ -6,7 +6,6 @@
 import { Effect, Result, Schema } from "effect"
 import type { Partition } from "../../../model/Partition.ts"
 import * as Wire from "../../wire/partitions.ts"
-import { saysNoService } from "../../wire/wording.ts"
 import type { Consistency } from "../calls.ts"
 import { type QueryError, Unavailable } from "../errors.ts"
 import { ReplicatedClient } from "../ReplicatedClient.ts"
@@ -19,7 +18,7 @@ export const reportOf = (
 ): Effect.Effect<Wire.Report | undefined, QueryError> =>
   client.query({ service: Wire.service, procedure: "Report", payload: null }, consistency).pipe(
     Effect.map(({ exit }) => Schema.decodeUnknownSync(Wire.Report)(exit._tag === "Success" ? exit.value : exit)),
-    Effect.catchIf((error) => error._tag === "Rejected" && saysNoService(error.problem), () => Effect.undefined),
+    Effect.catchIf((error) => error._tag === "Rejected" && error.code === "NoService", () => Effect.undefined),
   )
 
 /** A restored partition may be a copy for a test, so a client must not follow it to the partitions of its source. */

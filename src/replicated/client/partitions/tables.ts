@@ -7,6 +7,7 @@ import { Array as Arr, Effect, Option, Result, type Schema, Struct } from "effec
 import { violated } from "../../../internal/invariant.ts"
 import { ownerOf, type Partition } from "../../../model/Partition.ts"
 import { bookmarkOf, cursorIn } from "../../machine/operator/keys.ts"
+import { isRowElsewhere } from "../../wire/codes.ts"
 import * as Wire from "../../wire/rows.ts"
 import { ReplicatedClient } from "../ReplicatedClient.ts"
 import type { ReplicatedClientService as Client } from "../ReplicatedClientService.ts"
@@ -47,15 +48,20 @@ const partOf = ({ absent, mode }: Wire.Batch, rows: ReadonlyArray<Placed>): Wire
 })
 
 /** Turns the refusal of a part into that of its batch. */
-const ofBatch = (error: Wire.RowsRefused, part: ReadonlyArray<Placed>, changed: number): Wire.RowsRefused => {
+const ofBatch = (
+  table: string,
+  error: Wire.RowsRefused,
+  part: ReadonlyArray<Placed>,
+  changed: number,
+): Wire.RowsRefused => {
   const at = error.at === undefined ? undefined : part[error.at]?.at
-  const placed = at === undefined ? error.problem : error.problem.replace(/row \d+ of/, `row ${at + 1} of`)
+  const { problems } = error
+  const placed = at === undefined || problems === undefined ? error.problem : Wire.faultsInWords(table, problems, at)
   const problem = changed === 0 ? placed : `${placed}. But other partitions have written ${changed} of its rows`
   return new Wire.RowsRefused({ ...error, problem, ...at !== undefined && { at } })
 }
 
-const isMoved = (error: unknown): boolean =>
-  error instanceof Wire.RowsRefused && error.problem.startsWith(Wire.notOwned)
+const isMoved = (error: unknown): boolean => error instanceof Wire.RowsRefused && isRowElsewhere(error)
 
 /** Sends each row to its owner. If that has split meanwhile, its rows go again. */
 const scatter: <A, E>(
@@ -110,7 +116,7 @@ export const spread = Effect.fnUntraced(function* (client: Client, service: stri
     yield* scatter(rows, (bucket, part) =>
       at(bucket).write(partOf(batch, part)).pipe(
         Effect.map((written) => Struct.keys(counts).forEach((outcome) => counts[outcome] += written[outcome])),
-        Effect.catchTag("RowsRefused", (error) => ofBatch(error, part, counts.inserted + counts.replaced)),
+        Effect.catchTag("RowsRefused", (error) => ofBatch(table, error, part, counts.inserted + counts.replaced)),
       ))
     return counts
   }, (effect) => asClient(effect))

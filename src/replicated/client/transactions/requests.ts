@@ -7,7 +7,6 @@ import { Effect, type Schema } from "effect"
 import type { SchemaCodec } from "../../../runtime/SchemaCodec.ts"
 import type { Exit } from "../../wire/messages.ts"
 import * as Wire from "../../wire/transactions.ts"
-import { saysNoService } from "../../wire/wording.ts"
 import { type CallError, type QueryError, Rejected } from "../errors.ts"
 import type { ReplicatedClientService } from "../ReplicatedClientService.ts"
 
@@ -20,7 +19,7 @@ const read = <A>({ decode }: SchemaCodec<A>, exit: Exit): Effect.Effect<A> =>
 
 /** Older nodes take these requests for those of an unknown service. */
 const explain = (error: QueryError): QueryError =>
-  error._tag === "Rejected" && saysNoService(error.problem)
+  error._tag === "Rejected" && error.code === "NoService"
     ? new Rejected({ ...error, problem: "a node runs a version without transactions: upgrade all nodes" })
     : error
 

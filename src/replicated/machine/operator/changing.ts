@@ -12,7 +12,7 @@ import { compare, isSame, type Key } from "../../../model/table/Key.ts"
 import type { Row } from "../../../model/table/Rows.ts"
 import type { TableValue } from "../../../model/table/value.ts"
 import type { Batch, Changed, Checked, Delete, Problem, Put, Verdict, Written } from "../../wire/rows.ts"
-import { notOwned, RowsRefused } from "../../wire/rows.ts"
+import { faultsInWords, notOwned, RowsRefused } from "../../wire/rows.ts"
 import { diff } from "../stored/Patch.ts"
 import { keyIn } from "./keys.ts"
 import { bucketOf, contentOf, find, isOwned, noRow, type Opened, rowAt } from "./reading.ts"
@@ -32,7 +32,7 @@ const isEqual = (a: Schema.Json, b: Schema.Json): boolean =>
   diff(a, b) === undefined || sortedTextOf(a) === sortedTextOf(b)
 
 const requireOwned = (opened: Opened, key: Key): void => {
-  if (!isOwned(opened, key)) throw new RowsRefused({ reason: "Conflict", problem: notOwned })
+  if (!isOwned(opened, key)) throw new RowsRefused({ reason: "Conflict", problem: notOwned, code: "Moved" })
 }
 
 const candidateOf = (opened: Opened, json: Schema.Json): Result.Result<Candidate, Problems> => {
@@ -147,9 +147,7 @@ const conflictsOf = (opened: Opened, candidate: Candidate, mode: Batch["mode"]):
 }
 
 const refusal = ({ named }: Opened, reason: "Invalid" | "Conflict", problems: Problems, at?: number): RowsRefused => {
-  const faults = problems.map(({ message, path }) => path.length === 0 ? message : `${path.join(".")}: ${message}`)
-  const which = at === undefined ? "the row" : `row ${at + 1} of the batch`
-  const problem = `${named.name} refuses ${which}, and nothing has changed: ${faults.join("; ")}`
+  const problem = faultsInWords(named.name, problems, at)
   return new RowsRefused({ reason, problem, problems, ...at !== undefined && { at } })
 }
 

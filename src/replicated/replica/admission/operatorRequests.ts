@@ -71,7 +71,7 @@ export const admitOperator = (
     const problem = "an operator's request cannot be part of a transaction, nor a live query: send it by itself"
     return respond(messages.Invalid({ id, problem }))
   }
-  if (rules.keepsCommands) return respond(messages.Invalid({ id, problem: noWriteSets }))
+  if (rules.keepsCommands) return respond(messages.Invalid({ id, problem: noWriteSets, code: "Unsupported" }))
   if (!machine.isStored) {
     // An empty log shows only with its first batch that it holds write sets.
     if (machine.batches === 0) queue.tick()

@@ -40,7 +40,7 @@ export interface Accepted {
 }
 
 /** An accepted payload, or an error message. */
-export type Checked = Accepted | { readonly problem: string }
+export type Checked = Accepted | { readonly problem: string; readonly code?: messages.RejectionCode }
 
 const lackOfKey = (actor: string, { fields, shape }: ActorKeys): string =>
   `${actor} is an actor, so a call needs its key (${fields.length === 0 ? "null" : shape}): ` +
@@ -74,28 +74,32 @@ export const checkPayload = (
   const { payload, procedure, service } = request
   const isQuery = request._tag === "Query"
   if (typeof located === "string") {
-    return { problem: !machine.isStored && isOfOperator(request) ? noOperator : located }
+    if (!machine.isStored && isOfOperator(request)) return { problem: noOperator, code: "Unsupported" }
+    return { problem: located, code: machine.services.has(service) ? "NoProcedure" : "NoService" }
   }
   const { access, actorKeys, fullName, isReadOnly, payload: codec } = located.procedure
   // The port asks for the operator's token, but does not look inside a transaction. A log of commands cannot split.
   const isByOperator = request.guest === undefined && !("transaction" in request) && machine.isStored
   if (isOfPartitions(request) ? !isByOperator : access === "handlers") {
-    return { problem: `${fullName} is internal: ${onlyForHandlers}` }
+    return { problem: `${fullName} is internal: ${onlyForHandlers}`, code: "Forbidden" }
   }
-  if (access === "token" && request.guest !== undefined) return { problem: `${fullName} needs the node's token` }
+  if (access === "token" && request.guest !== undefined) {
+    return { problem: `${fullName} needs the node's token`, code: "Forbidden" }
+  }
   if (isReadOnly !== isQuery && (isQuery || request.transaction === undefined)) {
     return {
       problem: `${service}.${procedure} ${isReadOnly ? "only reads: query it" : "may change things: call it"}`,
+      code: isReadOnly ? "BadRequest" : "NotReadOnly",
     }
   }
   if (!nestsAtMost(payload, maxDepth)) {
-    return { problem: `the payload nests deeper than ${maxDepth} levels; make it flatter` }
+    return { problem: `the payload nests deeper than ${maxDepth} levels; make it flatter`, code: "BadPayload" }
   }
   const decoded = decodePayload(located.procedure, payload)
   if (Exit.isFailure(decoded)) {
     const fault = `the payload does not match its Schema: ${Cause.prettyErrors(decoded.cause)[0]?.message}`
     const lacksKey = actorKeys !== undefined && !hasKey(payload, actorKeys)
-    return { problem: lacksKey ? `${fault}. ${lackOfKey(service, actorKeys)}` : fault }
+    return { problem: lacksKey ? `${fault}. ${lackOfKey(service, actorKeys)}` : fault, code: "BadPayload" }
   }
   if (isQuery) return { located, payload: decoded.value, json: null }
   const primaryKey = primaryKeyOf(decoded.value)
@@ -106,7 +110,7 @@ export const checkPayload = (
     const json = codec.encode(decoded.value)
     return { located, payload: decoded.value, json, primaryKey, ...machine.isStored && { forms: [payload, json] } }
   } catch (error) {
-    return { problem: `the payload cannot be encoded again: ${messageOf(error)}` }
+    return { problem: `the payload cannot be encoded again: ${messageOf(error)}`, code: "BadPayload" }
   }
 }
 

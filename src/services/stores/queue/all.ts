@@ -12,7 +12,6 @@ import { ReplicatedClient } from "../../../replicated/client/ReplicatedClient.ts
 import type { CallOptions, TypedClient } from "../../../replicated/client/TypedClient.ts"
 import * as ReplicatedService from "../../../replicated/ReplicatedService.ts"
 import { service as partitionsService } from "../../../replicated/wire/partitions.ts"
-import { saysNoProcedure } from "../../../replicated/wire/wording.ts"
 import type { Procedures } from "./admin.ts"
 import * as OfActors from "./ofActors.ts"
 import type { Job, Named, Tally } from "./operators.ts"
@@ -43,7 +42,7 @@ const answers = ({ List, name }: Keeper): Effect.Effect<boolean> =>
   Effect.matchEffect(List({ limit: 1 }), {
     onSuccess: () => Effect.succeed(true),
     onFailure: (error) =>
-      error._tag === "Rejected" && saysNoProcedure(error.problem)
+      error._tag === "Rejected" && error.code === "NoProcedure"
         ? Effect.succeed(false)
         : Effect.as(Effect.logWarning(`the jobs of ${name} are left out: ${error.message}`), false),
   })
@@ -55,7 +54,7 @@ const duringUpgrade =
 /** The procedure `Backlog` came with the version whose actors keep their jobs. */
 const reachesOlderVersion = Effect.match(Effect.flatMap(Queues.client, ({ Backlog }) => Backlog({ queue: "job/" })), {
   onSuccess: () => false,
-  onFailure: (error) => error._tag === "Rejected" && saysNoProcedure(error.problem),
+  onFailure: (error) => error._tag === "Rejected" && error.code === "NoProcedure",
 })
 
 /** The types of actor that may keep jobs of a queue, or of any, in the order of their names. */

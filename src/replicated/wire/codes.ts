@@ -1,0 +1,40 @@
+/**
+ * Gives every refusal a code. Nodes send one, except older nodes, and those that must all sign the same answer. So only this
+ * file reads their sentences, and those must not change.
+ *
+ * @module
+ */
+import { Schema } from "effect"
+import { type Invalid, RefusalCode, RejectionCode, type Unavailable } from "./messages.ts"
+import { noOperator, notOwned, noWriteSets, type RowsRefused } from "./rows.ts"
+
+const isRejectionCode = Schema.is(RejectionCode)
+const isRefusalCode = Schema.is(RefusalCode)
+
+const saysNoProcedure = (problem: string): boolean => problem.includes(' has no procedure "')
+
+const codeInWords = (problem: string): RejectionCode => {
+  if (problem.startsWith("there is no service ")) return "NoService"
+  if (saysNoProcedure(problem)) return "NoProcedure"
+  if (problem.endsWith("may change things: call it")) return "NotReadOnly"
+  if (problem.startsWith("the payload ")) return "BadPayload"
+  return problem === noOperator || problem === noWriteSets ? "Unsupported" : "BadRequest"
+}
+
+/** The code of a rejection. One of a later version counts as none. */
+export const codeOfRejection = ({ code, problem, reason }: Omit<Invalid, "id">): RejectionCode => {
+  if (isRejectionCode(code)) return code
+  if (reason === undefined) return codeInWords(problem)
+  return reason === "Token" ? "Forbidden" : reason
+}
+
+/** The code of a final refusal. One of a later version counts as none. */
+export const codeOfRefusal = ({ code, moved, why }: Pick<Unavailable, "code" | "moved" | "why">): RefusalCode => {
+  if (isRefusalCode(code)) return code
+  if (moved !== undefined) return "Moved"
+  return saysNoProcedure(why) ? "NoProcedure" : "Refused"
+}
+
+/** Whether a partition has refused a row because another one owns it. */
+export const isRowElsewhere = ({ code, problem }: RowsRefused): boolean =>
+  code === "Moved" || problem.startsWith(notOwned)

@@ -1,0 +1,28 @@
+/** Programs tell refusals apart by their codes, also those of nodes that send none. */
+import { expect, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { ReplicatedClient } from "@synod/synod"
+import { codeOfRejection } from "../../src/replicated/wire/codes.ts"
+import { inCluster } from "../actors/fixture.ts"
+
+const put = { service: "Inbox", procedure: "Put", payload: { key: "ann", payload: { text: "hi" } } }
+
+inCluster("each rejection has its code, and a client finds the usual ones in the words of an older node", function* () {
+  const client = yield* ReplicatedClient
+  const asked = {
+    NoService: client.call({ ...put, service: "Nobody" }),
+    NoProcedure: client.call({ ...put, procedure: "Take" }),
+    BadPayload: client.call({ ...put, payload: { key: "ann", payload: { text: 1 } } }),
+    NotReadOnly: client.query(put, "stale"),
+  }
+  for (const [code, request] of Object.entries<Effect.Effect<unknown, { readonly _tag: string }>>(asked)) {
+    const error = yield* Effect.flip(request)
+    expect(error).toMatchObject({ _tag: "Rejected", code })
+    expect(codeOfRejection({ _tag: "Invalid", problem: Reflect.get(error, "problem") })).toBe(code)
+  }
+  expect(yield* Effect.flip(client.call({ ...put, procedure: "Ring" }))).toMatchObject({ code: "Forbidden" })
+})
+
+it("a code of a later version counts as none", () => {
+  expect(codeOfRejection({ _tag: "Invalid", problem: "no", code: "Later" })).toBe("BadRequest")
+})
