@@ -16,6 +16,7 @@ const before = Actor.implement(User, {
 })
 
 const convertMs = 200
+const longestElectionMs = 1000
 const after = Actor.implement(User, {
   state: Hashed,
   initial: { hash: 0 },
@@ -38,5 +39,6 @@ inCluster("as a slow migration begins, other types wait for a few rows at most",
   const puts = yield* Effect.forkChild(Effect.replicateEffect(put, 30))
   yield* deploy([after, inbox()], [last!])
   const waits = (yield* Fiber.join(puts)).map(([took]) => Duration.toMillis(took))
-  expect(Math.max(...waits)).toBeLessThan(5 * convertMs)
+  // The last old node leads, so an election comes first.
+  expect(Math.max(...waits)).toBeLessThan(longestElectionMs + 2 * convertMs)
 }, { services: [before, inbox()], timeLimits: true })

@@ -7,6 +7,7 @@ import { ReplicatedLog } from "../../src/protocols/mod.ts"
 import * as MultiPaxos from "../../src/protocols/multipaxos/mod.ts"
 import { toCommand } from "../../src/replicated/machine/commands/packing.ts"
 import { Rejected, Replica, ReplicatedClient } from "../../src/replicated/mod.ts"
+import { codeOfRejection } from "../../src/replicated/wire/codes.ts"
 import { transport } from "../../src/testing/cluster/Site.ts"
 import { Cluster } from "../../src/testing/simulation/mod.ts"
 import { batch } from "../replicated/Bench.ts"
@@ -79,7 +80,7 @@ export const counted = (name: string, attributes: Record<string, string> = {}): 
 export const refusing = (problem: string, ...procedures: ReadonlyArray<string>) =>
   Effect.updateService(ReplicatedClient, (client) => {
     const refuse = ({ procedure, service }: { readonly service: string; readonly procedure: string }) =>
-      new Rejected({ service, procedure, problem, code: "NoProcedure" })
+      new Rejected({ service, procedure, problem, code: codeOfRejection({ _tag: "Invalid", problem }) })
     return {
       ...client,
       call: (asked) => procedures.includes(asked.procedure) ? refuse(asked) : client.call(asked),
