@@ -35,7 +35,7 @@ export const runners: ReadonlyArray<readonly [line: RegExp, runner: string]> = [
   [/^synod (members|protocol)\b/, "test/manual/members.system.test.ts"],
   [/^(deno task certificates|cat new\/authority\.pem) /, "test/cli/tls.system.test.ts"],
   [/^synod work /, "test/actors/jobs/work.system.test.ts"],
-  [/^synod compare\b/, "test/cli/compare.test.ts"],
+  [/^synod compare\b/, "test/cli/compare.system.test.ts"],
   [/^OTEL_\w+=/, "test/serve/observability/openTelemetry.test.ts"],
   [/^kubectl |^sed .* kubernetes\.yaml /, "test/kubernetes/operating.kubernetes.test.ts"],
   [/^npm i -g /, "changes the machine"],

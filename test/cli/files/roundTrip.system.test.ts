@@ -96,7 +96,7 @@ it.each(blocks(2, 250).map((seeds) => [range(seeds), seeds] as const))("seeds %s
   for (const seed of seeds) {
     const { rows, schema, size } = Effect.runSync(Random.withSeed(table, seed))
     const csv = csvOf(rows)
-    const again = `${replay("test/cli/files/roundTrip.test.ts", seed)}\n${csv}`
+    const again = `${replay("test/cli/files/roundTrip.system.test.ts", seed)}\n${csv}`
     expect(read(schema, csv, {}, size), again).toEqual(rows)
     expect(parse(csv).flat().filter((cell) => /^\s*[-+=@]/.test(cell) && !/^-[\d.e+-]+$/.test(cell)), again).toEqual([])
     expect(read(schema, rows.map((row) => `${JSON.stringify(row)}\n`).join(""), {}, size), again).toEqual(rows)
