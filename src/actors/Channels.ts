@@ -8,7 +8,7 @@
  */
 import { Array as Arr, Iterable, Option, Schema } from "effect"
 import { cut } from "../internal/cut.ts"
-import { violated } from "../internal/invariant.ts"
+import { invariant, violated } from "../internal/invariant.ts"
 import { knobs } from "../internal/knobs.ts"
 import { buckets, contains, type Range } from "../model/Partition.ts"
 import * as Table from "../model/Table.ts"
@@ -100,6 +100,10 @@ export const post = (
   { fault, pauseMs: _pauseMs, tier: _tier, ...entry }: Outbox.Entry,
   now: Now,
 ): Channels => {
+  invariant(
+    entry.kind === "message" && channel.source !== channel.target,
+    "a channel takes only messages that leave their bucket",
+  )
   const last = sentSoFar(channels, channel)
   // A split has moved the receiver of a stopped message. That must not cost its new neighbours a whole time limit.
   const sent = fault?.allowance === "short" ? { fault, ...entry } : entry
@@ -157,6 +161,7 @@ type Accepted = readonly [channels: Channels, holds: ReadonlyArray<Hold>]
 const complete = (type: string, channels: Channels, letter: Letter, end: string, nowMs: number): Accepted => {
   const shelved = Array.from(Table.range(channels.letters, shelfOf(letter)), ({ text }) => text)
   const sent = decodeEntry(shelved.join("") + end)
+  invariant(sent.kind === "message", "letters have brought something other than a message")
   const draft = { ...sent, lane: sent.lane + Outbox.received, bucket: letter.target }
   const kept = Holds.admit(type, channels.outbox, draft)
   if (kept === undefined) return [channels, []]

@@ -2,11 +2,12 @@
  * All live queries of a client. It keeps them at one node, and shows new answers only when a round is complete, so they are
  * of one moment. `wire/live.ts` has the protocol.
  *
- * A query is *queued*, then *asked*, then a *member* of its node's rounds. If that ends, it is queued again. Until a round
+ * A query goes through the stages of `Stage`, and is queued again when its attempt ends. Until a round
  * has named it anew, it is *missing*: its old answer is on display, so the others wait for it.
  *
  * @module
  */
+import { invariant } from "../../../internal/invariant.ts"
 import { knobs } from "../../../internal/knobs.ts"
 import type { Timers } from "../../../internal/time/Timers.ts"
 import { jsonOfExit } from "../../wire/frames.ts"
@@ -41,11 +42,31 @@ export interface Owner {
   readonly fail: (error: QueryError) => void
 }
 
+/** Where a query stands. */
+type Stage =
+  /** It waits for its turn to be asked. */
+  | { readonly _tag: "Queued" | "Ended"; readonly attempt?: never }
+  /** It has no answer yet. */
+  | { readonly _tag: "Asked"; readonly attempt: Attempt }
+  /** It has an answer, but takes part in no rounds, as with an older node. */
+  | { readonly _tag: "Answered"; readonly attempt: Attempt }
+  /** Its node's rounds bring the next answers. */
+  | { readonly _tag: "Member"; readonly attempt: Attempt }
+
+/** The stages that may follow each. */
+const successors: Record<Stage["_tag"], ReadonlyArray<Stage["_tag"]>> = {
+  Queued: ["Queued", "Asked", "Ended"],
+  Asked: ["Answered", "Queued", "Ended"],
+  Answered: ["Answered", "Member", "Queued", "Ended"],
+  Member: ["Answered", "Queued", "Ended"],
+  Ended: [],
+}
+
 /** A live query. Only this file changes it. */
 export interface Query {
   readonly procedure: Procedure
   readonly owner: Owner
-  attempt?: Attempt | undefined
+  stage: Stage
   /** The JSON of the answer on display. */
   shown?: string
   /** Whether the others have gone on without it, so that its answer is of an earlier moment. */
@@ -121,6 +142,7 @@ interface Waiter {
 /** The live queries of one client. */
 export class Subscriptions {
   readonly after: Timers["after"]
+  /** Only `enter` changes these, and `members`. */
   private readonly all = new Set<Query>()
   private readonly queued = new Set<Query>()
   private asked = 0
@@ -153,23 +175,21 @@ export class Subscriptions {
 
   /** Adds a query. If it takes the place of others, all who depend on those wait for it. */
   add(procedure: Procedure, owner: Owner, replaced: ReadonlyArray<Query>): Query {
-    const query = { procedure, owner, patience: 0, slowAttempts: 0 }
+    const query: Query = { procedure, owner, stage: { _tag: "Queued" }, patience: 0, slowAttempts: 0 }
     if (replaced.length > 0) {
       this.missing.add(query)
       for (const { queries } of this.waiters) if (replaced.some((one) => queries.has(one))) queries.add(query)
     }
-    this.all.add(query)
-    this.queued.add(query)
+    this.enter(query, query.stage)
     this.askQueued()
     return query
   }
 
   remove(query: Query): void {
-    if (!this.all.delete(query)) return
+    if (query.stage._tag === "Ended") return
     this.waits.end(query)
     this.route.pinnedBy.delete(query)
-    this.withdraw(query)
-    this.queued.delete(query)
+    this.withdraw(query, "Ended")
     this.missing.delete(query)
     this.askQueued()
     this.proceed()
@@ -193,6 +213,20 @@ export class Subscriptions {
     return () => this.waiters.delete(waiter) || cancelTurn()
   }
 
+  private enter(query: Query, next: Stage): void {
+    const { stage } = query
+    invariant(successors[stage._tag].includes(next._tag), "a live query skips a stage, or comes back after its end")
+    if (stage._tag === "Queued" && next._tag !== "Queued") this.queued.delete(query)
+    if (stage._tag === "Asked") this.asked--
+    if (stage._tag === "Member" && this.members.get(stage.attempt.id) === query) this.members.delete(stage.attempt.id)
+    query.stage = next
+    if (next._tag === "Queued") this.queued.add(query)
+    if (next._tag === "Asked") this.asked++
+    if (next._tag === "Member") this.members.set(next.attempt.id, query)
+    if (next._tag === "Ended") this.all.delete(query)
+    else this.all.add(query)
+  }
+
   // Asking.
 
   private askQueued(): void {
@@ -200,13 +234,12 @@ export class Subscriptions {
     else this.cancelStall ??= this.after(stallMs, () => this.noteStall())
     for (const query of this.queued) {
       if (this.asked >= knobs.maxAskedQueries) return
-      this.queued.delete(query)
-      this.asked++
-      query.attempt = new Attempt(query, (answer) => this.take(query, answer), () => this.askAgain([query]))
-      query.attempt.barriers = this.barriers
-      this.pinIfSlow(query, query.attempt)
+      const attempt = new Attempt(query, (answer) => this.take(query, answer), () => this.askAgain([query]))
+      attempt.barriers = this.barriers
+      this.enter(query, { _tag: "Asked", attempt })
+      this.pinIfSlow(query, attempt)
       this.waits.begin(query, () => this.describe(query))
-      this.route.ask(query.attempt)
+      this.route.ask(attempt)
     }
   }
 
@@ -239,20 +272,22 @@ export class Subscriptions {
   }
 
   private askAgain(queries: Iterable<Query>): void {
-    for (const query of [...queries]) {
-      if (query.attempt?.isAnswered === true && query.shown !== undefined) this.missing.add(query)
-      this.withdraw(query)
-      this.queued.add(query)
-    }
+    this.requeue(queries)
     this.askQueued()
   }
 
-  private withdraw(query: Query): void {
-    const { attempt } = query
+  private requeue(queries: Iterable<Query>): void {
+    for (const query of [...queries]) {
+      if (query.stage.attempt?.isAnswered === true && query.shown !== undefined) this.missing.add(query)
+      this.withdraw(query, "Queued")
+    }
+  }
+
+  /** Ends the attempt of a query, if it has one. */
+  private withdraw(query: Query, next: "Queued" | "Ended"): void {
+    const { attempt } = query.stage
+    this.enter(query, { _tag: next })
     if (attempt === undefined) return
-    query.attempt = undefined
-    if (!attempt.isAnswered) this.asked--
-    if (this.members.get(attempt.id) === query) this.members.delete(attempt.id)
     this.held.delete(query)
     attempt.cancelSlow?.()
     attempt.cancelPoll?.()
@@ -266,12 +301,12 @@ export class Subscriptions {
     query.owner.fail(queryErrorOf(answer, query.procedure))
   }
 
-  private takeFirst(query: Query, { exit, id, isLive, isPushed }: Answered): void {
-    const { attempt } = query
+  private takeFirst(query: Query, { exit, isLive, isPushed }: Answered): void {
+    const { attempt } = query.stage
     if (attempt === undefined) return
     const link = attempt.at?.link
     attempt.answered()
-    this.asked--
+    this.enter(query, { _tag: "Answered", attempt })
     if (attempt.cancelSlow !== undefined) this.noteQuick(query)
     attempt.cancelSlow?.()
     this.waits.end(query)
@@ -279,7 +314,9 @@ export class Subscriptions {
     const isMember = isPushed === true && link instanceof Link
     if (isMember) {
       if (link !== this.link) this.moveTo(link)
-      this.members.set(id, query)
+      // The failure of another query may have ended this one.
+      if (query.stage.attempt !== attempt) return
+      this.enter(query, { _tag: "Member", attempt })
       attempt.first = exit
       this.awaitAnswers(link)
     } else {
@@ -332,11 +369,7 @@ export class Subscriptions {
 
   /** The node has withheld a part, so what it sends later may lack answers. */
   private startOver(): void {
-    for (const query of [...this.members.values()]) {
-      if (query.shown !== undefined) this.missing.add(query)
-      this.withdraw(query)
-      this.queued.add(query)
-    }
+    this.requeue(this.members.values())
     this.after(retryMs, () => this.askQueued())
   }
 
@@ -345,9 +378,11 @@ export class Subscriptions {
     for (const { exit, queries } of answers) {
       for (const id of queries) {
         const query = this.members.get(id)
-        const latest = exit ?? query?.attempt?.first
-        if (query?.attempt === undefined || latest === undefined) continue
-        query.attempt.first = undefined
+        if (query === undefined) continue
+        invariant(query.stage._tag === "Member", "a live query is among the members in another stage")
+        const latest = exit ?? query.stage.attempt.first
+        if (latest === undefined) continue
+        query.stage.attempt.first = undefined
         this.held.set(query, latest)
         if (this.missing.delete(query)) this.endHold()
       }
@@ -391,23 +426,22 @@ export class Subscriptions {
     const behind = new Set<Query>()
     for (const waiter of [...this.waiters]) {
       for (const query of waiter.queries) {
-        const { attempt } = query
+        const { attempt } = query.stage
         const isAhead = attempt?.isAnswered === true && attempt.barriers >= waiter.barriers
         const isShown = isAhead && attempt.first === undefined && !this.held.has(query)
-        if (isShown || !this.all.has(query)) waiter.queries.delete(query)
+        if (isShown || query.stage._tag === "Ended") waiter.queries.delete(query)
         else if (attempt?.isAnswered === true && !isAhead) behind.add(query)
       }
       if (waiter.queries.size === 0 && this.waiters.delete(waiter)) waiter.resume()
     }
-    const isMember = (query: Query) => query.attempt !== undefined && this.members.get(query.attempt.id) === query
-    if (behind.values().some(isMember)) this.askBarrier()
-    this.askAgain(behind.values().filter((query) => this.all.has(query) && !isMember(query)))
+    if (behind.values().some(({ stage }) => stage._tag === "Member")) this.askBarrier()
+    this.askAgain(behind.values().filter(({ stage }) => stage._tag !== "Member" && stage._tag !== "Ended"))
   }
 
   private askBarrier(): void {
     const { barriers, link } = this
     if (this.barrier !== undefined || link?.isOpen !== true) return
-    const attempts = Array.from(this.members.values(), ({ attempt }) => attempt)
+    const attempts = Array.from(this.members.values(), ({ stage }) => stage.attempt)
     let isOver = false
     const barrier = this.askNode(link, "Barrier", (response) => {
       isOver = true
