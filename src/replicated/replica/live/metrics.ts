@@ -10,6 +10,11 @@ export type LiveMetrics = Record<"queries" | "reruns" | "delaySeconds" | "mixedR
 
 const counter = (name: string, description: string) => Metric.counter(name, { description, incremental: true })
 
+export const mixedRounds: Metric.Counter<number> = counter(
+  "synod_live_query_mixed_total",
+  "times that a client's answers changed too fast to show one moment",
+)
+
 export const liveMetrics = (context: Context.Context<never>): LiveMetrics => ({
   queries: bindMetric(Metric.gauge("synod_live_queries", { description: "live queries that are open" }), context),
   reruns: bindMetric(counter("synod_live_query_reruns_total", "runs of live queries after their first"), context),
@@ -20,8 +25,5 @@ export const liveMetrics = (context: Context.Context<never>): LiveMetrics => ({
     }),
     context,
   ),
-  mixedRounds: bindMetric(
-    counter("synod_live_query_mixed_total", "times that a client's answers changed too fast to show one moment"),
-    context,
-  ),
+  mixedRounds: bindMetric(mixedRounds, context),
 })

@@ -174,6 +174,10 @@ export class Judge {
 
   /** Buckets may lack an owner only from a cut until its source has told the target. */
   #checkSplit(number: number, machine: StateMachine): void {
+    const { heldFor = null, split } = { ...partitionOf(machine)?.state }
+    if (heldFor !== null && split?.phase === "frozen") {
+      this.#stage.violated(`partition ${number} may be cut during a backup`)
+    }
     const all = [...this.#latest.values()]
     const cuts = all.flatMap((machine) => partitionOf(machine)?.state.split ?? []).filter(({ phase }) =>
       phase === "sweeping"

@@ -1,5 +1,5 @@
 /**
- * An operator who gives buckets to spare clusters, several at once, and now and then thinks better of it.
+ * An operator who gives buckets to spare clusters, several at once, and now and then thinks better of it, or begins a backup meanwhile.
  *
  * @module
  */
@@ -14,6 +14,15 @@ import type { Canaries } from "./canaries.ts"
 
 const insist = Effect.retry(Schedule.spaced("200 millis"))
 
+/** Holds a partition as a backup does. Some backups are killed before they release it. */
+const hold = Effect.fnUntraced(function* (source: Client) {
+  const { Hold, Release, Seal } = yield* Effect.provideService(Partitions.client, ReplicatedClient, source)
+  yield* sleepAbout(yield* oneOf(30, 300, 1000))
+  const epoch = yield* Hold({ backup: "simulated", forMs: 1000 })
+  yield* Effect.andThen(sleepAbout(30), Seal({ epoch, forMs: 500 }))
+  if (yield* oneOf(true, true, false)) yield* Effect.andThen(sleepAbout(100), Release({ epoch }))
+})
+
 /** One attempt. Most cut right at the bucket of a canary, or right behind it. */
 const split = Effect.fnUntraced(function* (source: Client, spare: Client, number: number, { all }: Canaries) {
   const { directory, from, split } = yield* reportOf(source)
@@ -24,6 +33,7 @@ const split = Effect.fnUntraced(function* (source: Client, spare: Client, number
   const edges = all.map(({ key }) => bucketOf(JSON.stringify(key))).flatMap((bucket) => [bucket, bucket + 1])
   const at = yield* oneOf(yield* between(from + 1, to - 1), ...edges.filter((at) => from < at && at < to))
   const target = yield* beginSplit(source, spare, at)
+  yield* Effect.replicateEffect(Effect.ignore(hold(source)), yield* oneOf(0, 0, 1, 3), { discard: true })
   if (yield* oneOf(true, false, false)) {
     const { Undo } = yield* Effect.provideService(Partitions.client, ReplicatedClient, source)
     yield* Effect.andThen(sleepAbout(yield* oneOf(30, 300)), Undo({ target, problem: "its operator gave it up" }))
