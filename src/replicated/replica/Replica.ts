@@ -75,6 +75,7 @@ export const makeReplica: (
       isOpen: guards.values().some(({ isOpen }) => isOpen),
       obstacle: () => rules.obstacleTo(ClusterVersion.withCallers),
       hasOlderMember: () => rules.areUnknown(ClusterVersion.withCallers),
+      isDeploying: () => parts.commonServices.isDeploying,
       fitsData: () => parts.compatibility.fitsData && parts.partition?.fitsProgram !== false,
       isUnconfirmed: () => parts.obstacle !== undefined || core.machine.ownership?.isChecking === true,
       identity: host?.identity,

@@ -40,6 +40,8 @@ export interface ReplicaService {
   readonly obstacle?: (() => string | undefined) | undefined
   /** Whether a member has said that it runs such a version. */
   readonly hasOlderMember?: (() => boolean) | undefined
+  /** Whether some member may run other versions of the services. */
+  readonly isDeploying?: (() => boolean) | undefined
   /** False if one of its services cannot work with the stored data until the node gets another program. */
   readonly fitsData?: (() => boolean) | undefined
   /** Whether it serves nobody, because its peers have not confirmed its results, or it still checks its partition. */

@@ -26,7 +26,7 @@ export const problemWithKey = (headers: HeaderFields): string | undefined => {
 }
 
 /** What a replica knows of the versions in its cluster. */
-export type Versions = Pick<ReplicaService, "hasOlderMember" | "obstacle">
+export type Versions = Pick<ReplicaService, "hasOlderMember" | "isDeploying" | "obstacle">
 
 /** Makes a call with the key in these headers. It refuses a key that a leader might ignore. */
 export const callWithKey = (

@@ -69,7 +69,7 @@ interface Target {
 
 type Payload = Result.Result<Schema.Json, ProblemDetails.ProblemDetails>
 
-const badPayload = (detail: string): Payload => Result.fail(blank(400, detail))
+const badPayload = (detail: string): Payload => Result.fail(blank(400, detail, "BadPayload"))
 
 const decoder = new TextDecoder()
 
@@ -158,6 +158,9 @@ const longResponseTo = (
     (bytes) => HttpServerResponse.uint8Array(bytes, { status, contentType: "application/json" }),
   )
 
+const refusalOfPayload = (problem: string): HttpServerResponse.HttpServerResponse =>
+  ProblemDetails.toResponse(blank(400, problem, "BadPayload"))
+
 /** Calls the procedure with the request's payload, and answers with its result. */
 const call = (
   { client, versions }: Cluster,
@@ -176,22 +179,29 @@ const call = (
     ...routingOf(rpc),
     ...callerOf(rpc, access, headers),
   }
-  const ask = () =>
+  /** `problem` is what this node has against the payload. */
+  const ask = (problem?: string) =>
     Effect.matchEffect(
       isReadOnly
         ? Effect.map(client.query(asked, "linearizable"), ({ exit }) => exit)
         : callWithKey(client, versions, asked, headers),
       {
-        onFailure: (error) => Effect.succeed(clusterResponseOf(error)),
+        onFailure: (error) =>
+          Effect.succeed(
+            problem !== undefined && error._tag === "Rejected" ? refusalOfPayload(problem) : clusterResponseOf(error),
+          ),
         onSuccess: (exit) =>
           exit._tag === "Success" && endpoint.status !== noContent && LongJson.isLong(exit.value)
             ? longResponseTo(endpoint, exit.value)
             : Effect.succeed(responseTo(service, endpoint, exit)),
       },
     )
+  // During a deploy, the leader's version may take what this one does not. A slow key must not reach the routing unchecked.
+  const mayBeTakenElsewhere = () => versions.isDeploying?.() === true && endpoint.procedure.hasQuickPayload()
   return Effect.flatMap(
     check(target, payload.success, access),
-    ({ problem }) => problem === undefined ? ask() : Effect.succeed(ProblemDetails.toResponse(blank(400, problem))),
+    ({ problem }) =>
+      problem === undefined || mayBeTakenElsewhere() ? ask(problem) : Effect.succeed(refusalOfPayload(problem)),
   )
 }
 
@@ -264,7 +274,13 @@ const watch = Effect.fnUntraced(function* ({ service, watch }: HttpService) {
 // The routes.
 
 const missing = (what: string, name: string, known: Iterable<string>) =>
-  Effect.fail(blank(404, `there is no ${what} "${name}": use ${[...known].join(", ") || "another name"}`))
+  Effect.fail(
+    blank(
+      404,
+      `there is no ${what} "${name}": use ${[...known].join(", ") || "another name"}`,
+      what === "procedure" ? "NoProcedure" : "NoService",
+    ),
+  )
 
 /** The procedures that `/docs` lists. */
 const shownOf = (service: HttpService): ReadonlyArray<string> =>
