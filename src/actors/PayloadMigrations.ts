@@ -12,7 +12,7 @@ import type * as Rpc from "effect/rpc/Rpc"
 import { messageOf } from "../internal/messageOf.ts"
 import * as Shape from "../replicated/machine/callers/Shape.ts"
 import type { OfPayload } from "../replicated/machine/deploy/Migration.ts"
-import { passThrough, problemWithReversal, reverses } from "../replicated/machine/deploy/reversals.ts"
+import { passThrough, problemWithReversal, remainderWithout } from "../replicated/machine/deploy/reversals.ts"
 import * as Exact from "../replicated/machine/service/Exact.ts"
 import * as SchemaCodec from "../runtime/SchemaCodec.ts"
 
@@ -28,7 +28,9 @@ const isFields = (json: Schema.Json | undefined): json is Schema.JsonObject => P
 
 /** The fields of a payload that a step names, and the others. */
 const divided = (payload: Schema.Json, shape: Shape.Shape): readonly [Schema.Json, Schema.JsonObject] => {
-  if (shape === null || !("fields" in shape) || !isFields(payload)) return [payload, {}]
+  if (shape === null || !("fields" in shape)) return [payload, {}]
+  // A procedure without a payload has no fields.
+  if (!isFields(payload)) return [payload ?? {}, {}]
   const isNamed = (name: string) => Object.hasOwn(shape.fields, name)
   return [Record.filter(payload, (_, name) => isNamed(name)), Record.filter(payload, (_, name) => !isNamed(name))]
 }
@@ -124,7 +126,7 @@ export class PayloadMigrations {
       )
     }
     const apply = (step: OfPayload, json: Schema.Json) => converterOf(step)(json)
-    return within(JSON.parse(payload), path, (json) => passThrough(steps.slice(version), json, apply, reverses))
+    return within(JSON.parse(payload), path, (json) => passThrough(steps.slice(version), json, apply, remainderWithout))
   }
 }
 

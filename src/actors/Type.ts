@@ -135,7 +135,8 @@ export class Type {
       indexes: Record.map(indexes, (selector, index) => {
         const what = `the index "${index}" of the actor "${name}"`
         const keyOf = typeof selector === "function" ? selector : functionOf(selector, state.ast, what)
-        return wrappingCode("actor", codeOf(keyOf), (row: StoredRow) => keyOf(this.states.unwrap(row), row.actor))
+        const ofRow = (row: StoredRow) => keyOf(this.states.unwrap(row), row.actor)
+        return wrappingCode("actor", codeOf(keyOf), ofRow, this.states.readsOf(codeOf(keyOf)))
       }),
     })
     const message = `the key of "${name}" is now (${keys.shape}), but a key can never change; define another actor`

@@ -12,7 +12,7 @@ import type { IndexDefinition } from "../model/table/Definition.ts"
 import { type AnyRange, checked, compare, type Key, type Part, rangeForms } from "../model/table/Key.ts"
 import { pageOf } from "../model/table/paging.ts"
 import { definedBy } from "../model/table/schema.ts"
-import { wrappingCode } from "../model/table/Selector.ts"
+import { type Code, wrappingCode } from "../model/table/Selector.ts"
 import type { TableValue } from "../model/table/value.ts"
 import type { OwnTable } from "./types.ts"
 
@@ -32,6 +32,8 @@ export interface Wrapping {
   readonly unwrap: (row: StoredRow) => unknown
   /** Like `unwrap`, but it freezes nothing. */
   readonly unwrapThawed: (row: StoredRow) => unknown
+  /** The stored fields behind an index, if it declares its own. A migration of other fields leaves that index as it is. */
+  readonly readsOf: (code: Code) => Code["reads"]
 }
 
 const isStruct = (schema: Schema.Top): schema is Schema.Struct<Schema.Struct.Fields> =>
@@ -55,7 +57,13 @@ export const wrappingOf = ({ schema: actor }: ActorKeys, schema: Schema.Top, wha
     // The Schemas of a definition need no services.
     const codec = stored as Wrapping["schema"]
     const unwrap = ({ value }: StoredRow) => value
-    return { schema: codec, wrap: (actor, value) => ({ actor, value }), unwrap, unwrapThawed: unwrap }
+    return {
+      schema: codec,
+      wrap: (actor, value) => ({ actor, value }),
+      unwrap,
+      unwrapThawed: unwrap,
+      readsOf: () => undefined,
+    }
   }
   if ("actor" in schema.fields) {
     throw new TypeError(`${what} has a field "actor", which holds the actor's key; rename it`)
@@ -70,6 +78,7 @@ export const wrappingOf = ({ schema: actor }: ActorKeys, schema: Schema.Top, wha
     },
     unwrap: ({ actor: _, ...value }) => Object.freeze(value),
     unwrapThawed: ({ actor: _, ...value }) => value,
+    readsOf: ({ reads }) => reads && ["actor", ...reads],
   }
 }
 
@@ -100,7 +109,7 @@ export const share = (keys: ActorKeys, own: Schema.Top, what: string): Shared =>
     wrappingCode("actor", code, (stored: StoredRow) => {
       const key = keyOf(wrapping.unwrap(stored))
       return key === undefined ? undefined : within(keys.partsOf(stored.actor), key)
-    })
+    }, wrapping.readsOf(code))
   const all = (areUnique: boolean) =>
     Object.fromEntries(indexes.filter(({ isUnique }) => isUnique === areUnique).map((one) => [one.name, prefixed(one)]))
   const table = Table.schema(wrapping.schema, {

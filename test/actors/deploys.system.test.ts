@@ -2,7 +2,7 @@
 import { expect, it } from "@effect/vitest"
 import { Effect, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
-import { Actor, Job, type ReplicatedService, Table } from "@synod/synod"
+import { Actor, Job, Migration, type ReplicatedService, Table } from "@synod/synod"
 import { TestCluster } from "@synod/synod/testing"
 import { preflight } from "../../src/replicated/machine/deploy/preflight.ts"
 import { compile } from "../../src/replicated/machine/service/Procedure.ts"
@@ -11,7 +11,7 @@ import { Queues } from "../../src/services/stores/queue/service.ts"
 import { MemoryEngine } from "../../src/storage/rows/Engine.ts"
 import { Stores } from "../../src/storage/rows/Store.ts"
 import { Bench } from "../replicated/Bench.ts"
-import { defectOf, hall, inbox, inCluster, Lines, room, run, script } from "./fixture.ts"
+import { defectOf, hall, inbox, inCluster, Line, Lines, room, run, script } from "./fixture.ts"
 
 inCluster("a version that lacks a table with rows deletes no actor, because they would return", function* () {
   const { deploy } = yield* TestCluster
@@ -62,6 +62,20 @@ const bell = (rpc: string, text: Schema.Codec<unknown, unknown>) => {
   const Bell = Actor.make("Bell", { rpcs: RpcGroup.make(Rpc.make(rpc, { payload: { text } })) })
   return { Bell, server: Actor.implement(Bell, { handlers: { [rpc]: () => Effect.void } as never }) }
 }
+
+it("a migration rebuilds only those declared indexes of an actor whose fields it uses", () => {
+  const lines = Table.schema(Line, { key: "id", indexes: { by: "by" }, unique: { id: "id" } })
+  const By = Schema.Struct({ by: Schema.String })
+  const step = Migration.rows("same", { table: "state.lines", from: By, to: By, convert: (same) => same })
+  const program = (...migrations: Array<Migration.Migration>) => [room([], { tables: { lines }, migrations }), inbox()]
+  const bench = new Bench(...program())
+  const payload = script((room) => room.lines.set({ id: "a", by: "ann" }))
+  bench.call(bench.open(), "Room.Run", { key: hall, payload })
+  const source = { parts: bench.image, stores: new Stores(new MemoryEngine(Effect.void)) }
+  const { findings } = finish(preflight(program(step).map(compile), source, []))
+  expect(findings.filter(({ kind }) => kind === "index").map(({ text }) => text))
+    .toEqual([expect.stringContaining('"by" of state.lines will be built')])
+})
 
 it("preflight fails a version that cannot read a waiting message or job, and counts those of one fault", () => {
   const [job, old] = [pay("Pay", Schema.Int), bell("Ring", Schema.String)]

@@ -63,11 +63,13 @@ const toTexts = Migration.rows("texts", {
   convert: ({ count }) => ({ count: `${count}` }),
 })
 const half = (count: string) => `${BigInt(count) / 2n}`
+const halved = ofTexts("halved", half, { reverses: "doubled" })
+const tenfold = ofTexts("tenfold", (count) => `${count}0`)
 
 it.effect.each(
   [
     ["swaps its Schemas", Whole, toNumbers(), toTexts],
-    ["names it", Text, doubled, ofTexts("halved", half, { reverses: "doubled" })],
+    ["names it", Text, doubled, halved],
   ] as const,
 )("a row that a step has refused is back after a step that %s", ([, Row, forth, back]) =>
   Effect.gen(function* () {
@@ -86,6 +88,38 @@ it.effect("a refused row does not skip a later step that merely has the same Sch
     yield* deploy(version(Shop, Text, doubled, ofTexts("with a unit", (count) => `${count} pieces`)))
     expect(yield* shop.Get({ id: 0 })).toBe("6 pieces")
     expect(yield* defectOf(shop.Get({ id: 1 }))).toContain('fails the migration "doubled"')
+  }).pipe(onCluster))
+
+it.effect("a refused row stays refused if a step between the two needs the new form", () =>
+  Effect.gen(function* () {
+    const shop = (yield* Shop.client)()
+    yield* shop.Fill({ counts: ["3", "a dozen"] })
+    yield* deploy(version(Shop, Text, doubled, tenfold, halved))
+    expect(yield* shop.Get({ id: 0 })).toBe("30")
+    expect(yield* defectOf(shop.Get({ id: 1 }))).toContain('fails the migration "doubled"')
+  }).pipe(onCluster))
+
+it.effect("a refused row is back once all steps of its field are reversed, the last one first", () =>
+  Effect.gen(function* () {
+    const shop = (yield* Shop.client)()
+    yield* shop.Fill({ counts: ["3", "a dozen"] })
+    const tenth = ofTexts("a tenth", (count) => count.slice(0, -1), { reverses: "tenfold" })
+    yield* deploy(version(Shop, Text, doubled, tenfold, tenth, halved))
+    expect([yield* shop.Get({ id: 0 }), yield* shop.Get({ id: 1 })]).toEqual(["3", "a dozen"])
+  }).pipe(onCluster))
+
+it.effect("a row to which a step has given another key is back after its reversal", () =>
+  Effect.gen(function* () {
+    const shop = (yield* Shop.client)()
+    yield* shop.Fill({ counts: Array(3000).fill("1") })
+    const Id = Schema.Struct({ id: Schema.Int })
+    const step = (name: string, convert: (id: number) => number, more = {}) =>
+      Migration.rows(name, { table, from: Id, to: Id, convert: ({ id }) => ({ id: convert(id) }), ...more })
+    const forth = step("forth", (id) => id === 1234 ? -1 : id)
+    yield* deploy(version(Shop, Text, forth))
+    expect(yield* defectOf(shop.Get({ id: 1234 }))).toContain("but a row keeps its key")
+    yield* deploy(version(Shop, Text, forth, step("back", (id) => id, { reverses: "forth" })))
+    expect(yield* shop.Get({ id: 1234 })).toBe("1")
   }).pipe(onCluster))
 
 it.effect("a type's migration begins while the rows of another are still being converted", () =>

@@ -54,9 +54,14 @@ export const codeOf = (fn: object): Code => {
   return { text, identity: picked === undefined ? withoutLayout(text) : JSON.stringify(picked) }
 }
 
-/** Makes the code of a wrapper follow that of the function within it. Otherwise no edit would rebuild its index. */
-export const wrappingCode = <F extends object>(label: string, { identity, text }: Code, wrapper: F): F => {
-  codes.set(wrapper, { text: `${label}, ${text}`, identity: `${label}, ${identity}` })
+/** Makes the code of a wrapper follow that of the function within it. Otherwise no edit would rebuild its index. `reads` are the fields that the wrapper reads, if those are known. */
+export const wrappingCode = <F extends object>(
+  label: string,
+  { identity, text }: Code,
+  wrapper: F,
+  reads?: Code["reads"],
+): F => {
+  codes.set(wrapper, { text: `${label}, ${text}`, identity: `${label}, ${identity}`, ...reads && { reads } })
   return wrapper
 }
 

@@ -36,8 +36,8 @@ export const slip: Slip = {
   hint: { service: "deploys" },
   edits: [{
     file: "src/replicated/machine/codec/TableCodec.ts",
-    from: "migrations.slice(row.version)",
-    to: "migrations",
+    from: "passThrough(migrations.slice(row.version)",
+    to: "passThrough(migrations",
   }],
   witness: Effect.gen(function* () {
     const [prices, cluster] = [yield* version().client, yield* TestCluster]

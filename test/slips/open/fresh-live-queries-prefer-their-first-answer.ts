@@ -8,8 +8,8 @@ export const slip: Slip = {
   hint: { service: "live-queries", program: "test/replicated/live/days.ts" },
   edits: [{
     file: "src/replicated/client/live/Subscriptions.ts",
-    from: "exit ?? query?.attempt?.first",
-    to: "query?.attempt?.first ?? exit",
+    from: "exit ?? query.stage.attempt.first",
+    to: "query.stage.attempt.first ?? exit",
   }],
   witness: onSite(Effect.fnUntraced(function* (site) {
     const { run, wire } = yield* connect(site)

@@ -17,8 +17,8 @@ export const slip: Slip = {
   hint: { service: "deploys" },
   edits: [{
     file: "src/replicated/machine/codec/TableCodec.ts",
-    from: "migrations.slice(row.version)",
-    to: "migrations.slice(-1)",
+    from: "passThrough(migrations.slice(row.version)",
+    to: "passThrough(migrations.slice(-1)",
   }],
   witness: Effect.gen(function* () {
     const [amounts, cluster] = [yield* Amounts.client, yield* TestCluster]

@@ -29,8 +29,8 @@ export interface Pair {
 export interface Context {
   /** Passes a stored row through the migration of this name. */
   readonly migrate: (name: string, row: Stored) => Stored
-  /** Whether a later migration of a table takes back an earlier one. */
-  readonly reverses?: (later: string, earlier: string) => boolean
+  /** The later migrations of a table that a row needs if it skips one; `undefined` if none of them reverses that. */
+  readonly remainderWithout?: (name: string, later: ReadonlyArray<string>) => ReadonlyArray<string> | undefined
   /** The fields of a row that a migration reads or writes; `undefined` if they could be any. */
   readonly changedBy?: (name: string) => ReadonlyArray<string> | undefined
   /** Hears that a handler needs an index which is being built. The handler may catch the error, so that would not do. */

@@ -14,7 +14,7 @@ import { type Definition, isNote, unplacedIn, weightFunction, weights } from "..
 import { compare, type Key } from "../../../model/table/Key.ts"
 import { type Header, lentRows, Row, type Rows, type Stored } from "../../../model/table/Rows.ts"
 import { type Source, TableValue } from "../../../model/table/value.ts"
-import { passThrough } from "../deploy/reversals.ts"
+import { passThrough, type Remainder, withoutPairs } from "../deploy/reversals.ts"
 import { bytesOfRow } from "../deploy/room.ts"
 import { OnStore } from "../rows/OnStore.ts"
 import { type BeginSlice, type IsOver, untimed } from "../run/slice.ts"
@@ -66,6 +66,8 @@ class OtherKey extends NotStorable {}
 
 /** A function of this program does not end for a row, or that of an index throws. */
 class CodeFault extends NotStorable {}
+
+const remainderIn = (context: Context): Remainder<string> => (name, later) => context.remainderWithout?.(name, later)
 
 const isTable = (value: unknown): value is TableValue => value instanceof TableValue
 
@@ -133,7 +135,7 @@ export class TableCodec implements Codec {
     const last = old && this.earlier(key, old, header, context)
     this.storeRow(key, row, last, context)
     if (last !== undefined || old === undefined) return
-    const refused = Result.getOrUndefined(Result.try(() => this.migrated(key, old, header, context)))
+    const refused = Result.getOrUndefined(Result.try(() => this.migrated(key, old, header.migrations, context)))
     if (isFields(refused) && isFields(row.data)) row.data = { ...this.parts.row.unknownIn?.(refused), ...row.data }
   }
 
@@ -171,6 +173,22 @@ export class TableCodec implements Codec {
 
   /** Migrates, decodes and checks a row. */
   decode(key: Key, row: Row, header: Header, context: Context): Result.Result<Pair, NotStorable> {
+    const decoded = this.decodeAfter(key, row, header.migrations, context)
+    if (Result.isSuccess(decoded) || row.version === header.migrations.length) return decoded
+    // A step may also fail a row by its result, as when that has another key.
+    const pending = header.migrations.slice(row.version)
+    const needed = withoutPairs(pending, remainderIn(context))
+    if (needed.length === pending.length) return decoded
+    const without = this.decodeAfter(key, row, [...header.migrations.slice(0, row.version), ...needed], context)
+    return Result.isSuccess(without) ? without : decoded
+  }
+
+  private decodeAfter(
+    key: Key,
+    row: Row,
+    migrations: Header["migrations"],
+    context: Context,
+  ): Result.Result<Pair, NotStorable> {
     const load = (stored: Stored): Result.Result<Pair, NotStorable> => {
       const loaded = this.parts.row.load(stored, undefined, this.within(key, context))
       const value = loaded === stored && typeof loaded === "object" ? loaded : this.parts.validateAndFreeze(loaded)
@@ -179,7 +197,7 @@ export class TableCodec implements Codec {
       return Result.fail(new OtherKey(`would have the key ${JSON.stringify(own)}, but a row keeps its key`, [key]))
     }
     try {
-      const stored = this.migrated(key, row, header, context)
+      const stored = this.migrated(key, row, migrations, context)
       return this.limitsIn(context).run({ code: "its Schema or its key", key, row, run: () => load(stored) })
     } catch (error) {
       if (error instanceof EndlessStep) return Result.fail(new CodeFault(error.message, [key]))
@@ -238,12 +256,11 @@ export class TableCodec implements Codec {
   }
 
   /** The data of a row after the migrations that it has yet to pass. Throws if one fails that none reverses. */
-  private migrated(key: Key, row: Row, { migrations }: Header, context: Context): Stored {
+  private migrated(key: Key, row: Row, migrations: Header["migrations"], context: Context): Stored {
     if (row.version === migrations.length) return row.stored
     const runStep = this.stepsFor(key, row, context)
     const apply = (name: string, data: Stored) => runStep(`the migration "${name}"`, () => context.migrate(name, data))
-    const isReversal = (later: string, earlier: string) => context.reverses?.(later, earlier) === true
-    return passThrough(migrations.slice(row.version), row.stored, apply, isReversal)
+    return passThrough(migrations.slice(row.version), row.stored, apply, remainderIn(context))
   }
 
   /** Whether the last load has given up building the indexes of a few rows. Each further try would stall the node again. */

@@ -11,13 +11,13 @@ import { isNote } from "../../../model/table/Definition.ts"
 import { Rows, type Stored, type StoredFields } from "../../../model/table/Rows.ts"
 import { type Context, faultOf } from "../codec/Codec.ts"
 import { Codecs } from "../codec/Codecs.ts"
-import { type FieldNames, fieldsOf } from "../codec/Placement.ts"
+import type { FieldNames } from "../codec/Placement.ts"
 import { type TableCodec, without } from "../codec/TableCodec.ts"
 import type { Obstacle } from "../Obstacle.ts"
 import { diff } from "../stored/Patch.ts"
 import { fieldOf, isFields, isRows, pathTo, rowsWithin, withPart } from "../stored/Stored.ts"
 import type { Migration } from "./Migration.ts"
-import { problemWithReversal, reverses } from "./reversals.ts"
+import { fieldsChangedBy, problemWithReversal, remainderWithout } from "./reversals.ts"
 
 type Convert = (stored: Stored) => Stored
 
@@ -122,7 +122,7 @@ export class Migrations {
   private readonly placesAt: (step: Migration) => ReadonlyArray<string>
   private readonly context: Context = {
     migrate: this.convertRow.bind(this),
-    reverses: this.reverses.bind(this),
+    remainderWithout: this.remainderWithout.bind(this),
     changedBy: this.changedBy.bind(this),
     onIncomplete: () => {},
     isMigration: true,
@@ -184,18 +184,18 @@ export class Migrations {
     }
   }
 
-  /** Whether one step takes back another. */
-  reverses(laterName: string, earlierName: string): boolean {
-    const later = this.named(laterName)
-    const earlier = this.named(earlierName)
-    return later !== undefined && earlier !== undefined && reverses(later, earlier)
+  /** See `remainderWithout`. It takes and gives the names of steps. */
+  remainderWithout(name: string, later: ReadonlyArray<string>): ReadonlyArray<string> | undefined {
+    const step = this.named(name)
+    const steps = later.map((one) => this.named(one))
+    if (step === undefined || !steps.every(Predicate.isNotUndefined)) return undefined
+    return remainderWithout(step, steps)?.map(({ name }) => name)
   }
 
   /** The fields that a step reads or writes. */
   changedBy(name: string): FieldNames {
     const step = this.named(name)
-    const [from, to] = step === undefined ? [] : [fieldsOf(step.from.ast), fieldsOf(step.to.ast)]
-    return from && to && [...from, ...to].map((field) => String(field.name))
+    return step && fieldsChangedBy(step)
   }
 
   /** Runs a migration of the state, or marks the rows of a table for theirs. Throws if it does not fit the data. */

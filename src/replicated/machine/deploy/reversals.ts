@@ -7,16 +7,19 @@
 import { Predicate, Result, Schema } from "effect"
 import { memoize } from "effect/Function"
 import { sortedTextOf } from "../../../model/Json.ts"
+import { type FieldNames, fieldsOf } from "../codec/Placement.ts"
 import type { Step } from "./Migration.ts"
 
-/** The order of a struct's fields shows in this list. */
-const withSortedFields = (key: string, value: unknown): unknown =>
-  key === "required" && Array.isArray(value) && value.every(Predicate.isString) ? value.toSorted() : value
+/** Leaves out what is only for people, and the order of a struct's fields. */
+const normalised = (key: string, value: unknown): unknown => {
+  if ((key === "description" || key === "title") && Predicate.isString(value)) return undefined
+  return key === "required" && Array.isArray(value) && value.every(Predicate.isString) ? value.toSorted() : value
+}
 
 /** Equal for Schemas that describe the same JSON; `null` if JSON Schema cannot express it. */
 const formOf = memoize((schema: Schema.Constraint): string | null =>
   Result.getOrNull(
-    Result.try(() => sortedTextOf(JSON.parse(JSON.stringify(Schema.toJsonSchemaDocument(schema), withSortedFields)))),
+    Result.try(() => sortedTextOf(JSON.parse(JSON.stringify(Schema.toJsonSchemaDocument(schema), normalised)))),
   )
 )
 
@@ -24,7 +27,7 @@ const haveSameForm = (one: Schema.Constraint, other: Schema.Constraint): boolean
   formOf(one) !== null && formOf(one) === formOf(other)
 
 /** Whether a step says that it takes back an earlier one, or swaps its Schemas. Two steps that keep the form could do anything. */
-export const reverses = (later: Step, earlier: Step): boolean =>
+const reverses = (later: Step, earlier: Step): boolean =>
   later.reverses === undefined
     ? !haveSameForm(earlier.from, earlier.to) && haveSameForm(later.from, earlier.to) &&
       haveSameForm(later.to, earlier.from)
@@ -36,18 +39,54 @@ export const problemWithReversal = ({ name, reverses }: Step, earlier: ReadonlyA
     ? undefined
     : `its migration "${name}" reverses "${reverses}", but no earlier step for the same data has that name`
 
-/** The value after all steps. Throws the error of a step that fails, unless a later one reverses it. */
+/** The fields that a step reads or writes; `undefined` if they could be any. */
+export const fieldsChangedBy = ({ from, to }: Step): FieldNames => {
+  const [read, written] = [fieldsOf(from.ast), fieldsOf(to.ast)]
+  return read && written && [...read, ...written].map((field) => String(field.name))
+}
+
+const shareFields = (one: Step, other: Step): boolean => {
+  const [some, others] = [fieldsChangedBy(one), fieldsChangedBy(other)]
+  return some === undefined || others === undefined || some.some((name) => others.includes(name))
+}
+
+/**
+ * The later steps that remain if one is left out with its reversal; `undefined` if it cannot be. A step between the two that uses its
+ * fields expects their new form, so it must be reversed too.
+ */
+export const remainderWithout = <S extends Step>(step: S, later: ReadonlyArray<S>): ReadonlyArray<S> | undefined => {
+  const [next, ...rest] = later
+  if (next === undefined) return undefined
+  if (reverses(next, step)) return rest
+  if (shareFields(next, step)) {
+    const others = remainderWithout(next, rest)
+    return others && remainderWithout(step, others)
+  }
+  const others = remainderWithout(step, rest)
+  return others && [next, ...others]
+}
+
+/** Finds that remainder among steps of any kind. */
+export type Remainder<S> = (step: S, later: ReadonlyArray<S>) => ReadonlyArray<S> | undefined
+
+/** The steps that nothing reverses, and that reverse nothing. */
+export const withoutPairs = <S>([step, ...later]: ReadonlyArray<S>, remainder: Remainder<S>): ReadonlyArray<S> => {
+  if (step === undefined) return []
+  const rest = remainder(step, later)
+  return rest === undefined ? [step, ...withoutPairs(later, remainder)] : withoutPairs(rest, remainder)
+}
+
+/** The value after all steps. Throws the error of a step that fails, unless later ones reverse it. */
 export const passThrough = <S, A>(
-  steps: ReadonlyArray<S>,
+  [step, ...later]: ReadonlyArray<S>,
   value: A,
   apply: (step: S, value: A) => A,
-  isReversal: (later: S, earlier: S) => boolean,
+  remainder: Remainder<S>,
 ): A => {
-  const [step, ...later] = steps
   if (step === undefined) return value
   const result = Result.try(() => apply(step, value))
-  if (Result.isSuccess(result)) return passThrough(later, result.success, apply, isReversal)
-  const at = later.findIndex((one) => isReversal(one, step))
-  if (at < 0) throw result.failure
-  return passThrough(later.toSpliced(at, 1), value, apply, isReversal)
+  if (Result.isSuccess(result)) return passThrough(later, result.success, apply, remainder)
+  const rest = remainder(step, later)
+  if (rest === undefined) throw result.failure
+  return passThrough(rest, value, apply, remainder)
 }

@@ -56,7 +56,7 @@ export const readerOf = (
   evaluates = false,
 ): Reader => ({
   migrate: (name, row) => service.migrations.convertRow(name, row),
-  reverses: (later, earlier) => service.migrations.reverses(later, earlier),
+  remainderWithout: (name, later) => service.migrations.remainderWithout(name, later),
   changedBy: (name) => service.migrations.changedBy(name),
   onIncomplete: (why) => obstacles.met = { why: `in service "${service.name}", ${why}`, isLasting: false },
   onLoad: (part) => new Meter(allowance.room).load(part),
