@@ -103,6 +103,8 @@ export function* deliver(type: Type, state: State, entry: Outbox.Entry, call: Ca
   if (call.isFull === true && (entry.hops >= limits.maxHopsWhenFull || entry.everyMs !== undefined)) {
     return change(state, Table.set(Faults.postponed(entry, limits.fullPauseMs, now)))
   }
+  const unplaced = partition && call.whyUnplaced?.(entry.service)
+  if (unplaced !== undefined) return yield* backOff(state, entry, unplaced, now)
   const channel = partition && type.channelOf(entry, partition)
   if (channel !== undefined) return yield* forward(type, state, entry, channel, now)
   if (variant._tag !== "Job") return yield* run(type, state, variant, now, call)

@@ -166,7 +166,7 @@ export const implement = (actor: Usable, definition: Definition): ReplicatedServ
     mayNeed: (key: string) => hasMiddleware(contract) && !Object.hasOwn(provided, key),
   }
   const service: object = {
-    rpcs: own.merge(System.proceduresOf(contract)).annotate(Placement, placementOf(contract)),
+    rpcs: own.merge(System.proceduresOf(contract)).annotate(Placement, placementOf(contract, type.receivers)),
     state: type.schema,
     initial: type.empty,
     reentrant: true,

@@ -3,13 +3,14 @@
  *
  * @module
  */
-import { Array as Arr, Result, Schema } from "effect"
+import { Array as Arr, Iterable, Result, Schema } from "effect"
 import { type Fields, pickedBy } from "../internal/functionText.ts"
 import { violated } from "../internal/invariant.ts"
 import { once } from "../internal/memoize.ts"
 import type { ActorKey, Field } from "../model/ActorKey.ts"
 import { partAt } from "../model/storable/Storable.ts"
 import type { Key, Part } from "../model/table/Key.ts"
+import type { Stored } from "../model/table/Rows.ts"
 import {
   fingerprintOfFields,
   type Identity,
@@ -71,7 +72,22 @@ const pinningOf = ({ keys, name, partitionKey }: Contract): Pick<Placement, "cod
   }
 }
 
-export const placementOf = (contract: Contract): Placement => {
+/** Beyond this, a look at all waiting entries would stall the node. */
+const maxScannedEntries = 10_000
+
+/** A letter may be a piece of any message, so each counts. */
+const mayHaveRouted = (receiver: string, state: Stored | undefined): boolean => {
+  const letters = partAt(state, ["system", "letters"])
+  const outbox = partAt(state, ["system", "outbox"])
+  if (isRows(letters, "Table") && letters.size > 0) return true
+  if (!isRows(outbox, "Table")) return false
+  const isReceived = (entry: Stored) =>
+    partAt(entry, ["service"]) === receiver && partAt(entry, ["bucket"]) !== undefined
+  return outbox.size > maxScannedEntries || Iterable.some(outbox.entries(), ([, row]) => isReceived(row.stored))
+}
+
+/** `receivers` are the types to which its actors can send. */
+export const placementOf = (contract: Contract, receivers: ReadonlyMap<string, Contract>): Placement => {
   const { bucketOf, keys, partitionKey } = contract
   const bucketOfKey = (json: string) => bucketOf(JSON.parse(json))
   const ofOwnRow = (key: Key) => bucketOf(keys.fromParts(partsOf(key)))
@@ -99,6 +115,7 @@ export const placementOf = (contract: Contract): Placement => {
       ),
     bucketOfRow: ([table, inner], key, row) => table === "system" ? ofSystem(inner, partsOf(key), row) : ofOwnRow(key),
     bucketAt: ([table], key) => table === "system" ? undefined : ofOwnRow(key),
+    mayHaveRouted: (receiver, state) => receivers.has(receiver) && mayHaveRouted(receiver, state),
     counted: { actors: ["actors"], outgoingMessages: ["system", "letters"] },
     sampleKeys: (state) => {
       const [actors, found] = [partAt(state, ["actors"]), madeUpKeys(keys)]

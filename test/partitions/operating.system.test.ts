@@ -1,13 +1,25 @@
 /** What an operator does to several partitions at once. Afterwards every actor is reachable, or the command has refused. */
 import process from "node:process"
-import { Effect, Schema } from "effect"
+import { Effect, Fiber, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { expect } from "vitest"
-import { Actor, Migration } from "@synod/synod"
+import { Actor, Migration, Transaction } from "@synod/synod"
 import { TestCluster } from "@synod/synod/testing"
 import { awaitSplit, beginSplit, reportOf } from "../../src/partitions/operator/splits.ts"
 import { temporaryDirectory } from "../cli/program.ts"
-import { Purse, purses, restore, resume, scenario, start, startTwo, succeed, synod, until } from "./deployment.ts"
+import {
+  contractWith,
+  Purse,
+  purses,
+  restore,
+  resume,
+  scenario,
+  start,
+  startTwo,
+  succeed,
+  synod,
+  until,
+} from "./deployment.ts"
 import { Account, accounts, at, first, fourth, inCluster, report, second } from "./fixture.ts"
 
 scenario("of two splits whose new nodes share a number, one is undone", function* () {
@@ -78,23 +90,68 @@ scenario("restored partitions resume under a program with a newer migration", fu
   expect(yield* until(copies[0].purse(fourth).Balance(), (balance) => balance !== 0)).toBe(5)
 })
 
-const roomsBy = (partitionKey: "team" | "name") => {
+scenario("backups of different moments are not resumed by a program that lacks a type", function* () {
+  const [[zero], early, late] = [yield* startTwo, `${temporaryDirectory()}/set`, `${temporaryDirectory()}/set`]
+  yield* zero.purse(first).Pay({ to: fourth, amount: 5 })
+  yield* Effect.forEach([early, late], (set) => succeed("backup", set, ...zero.flags))
+  const other = [purses(contractWith(undefined, "Till"))]
+  const { err } = yield* resume([yield* restore(early, 0, other), yield* restore(late, 1, other)], "--accept-loss")
+  expect(err).toContain('lacks the actors "Purse"')
+})
+
+const roomsBy = (partitionKey: "team" | "name", { dies = false } = {}) => {
   const key = Schema.Struct({ team: Schema.String, name: Schema.String })
   const Room = Actor.make("Room", { key, partitionKey, rpcs: RpcGroup.make(Rpc.make("Join", { success: Schema.Int })) })
-  const server = Actor.implement(Room, {
-    state: Schema.Int,
-    initial: 0,
-    handlers: { Join: (_, room) => room.update((n) => n + 1) },
-  })
+  const Usher = Actor.make("Usher", { key: Schema.String, rpcs: RpcGroup.make(Rpc.make("Send", { payload: key })) })
+  const services = [
+    accounts(),
+    Actor.implement(Room, {
+      state: Schema.Int,
+      initial: 0,
+      handlers: { Join: (_, room) => dies ? Effect.die("a bug") : room.update((n) => n + 1) },
+    }),
+    Actor.implement(Usher, { uses: [Room], handlers: { Send: (key) => Room.send(key).Join() } }),
+  ]
   return {
     join: (team: string, name: string) => Effect.flatMap(Room.client, (room) => room({ team, name }).Join()),
+    send: (team: string, name: string) => Effect.flatMap(Usher.client, (usher) => usher(first).Send({ team, name })),
     deployTo: (number: number) =>
-      Effect.andThen(
-        at(number, TestCluster.use(({ deploy }) => deploy([accounts(), server]))),
-        Effect.sleep("3 seconds"),
-      ),
+      Effect.andThen(at(number, TestCluster.use(({ deploy }) => deploy(services))), Effect.sleep("3 seconds")),
   }
 }
+
+inCluster("an open transaction binds the partitionKey, and going back serves its rows", function* () {
+  const [earlier, later] = [roomsBy("team"), roomsBy("name")]
+  yield* Effect.forEach([0, 1], earlier.deployTo)
+  const slow = Effect.andThen(earlier.join(first, fourth), Effect.sleep("15 seconds"))
+  const open = yield* Effect.forkChild(Transaction.run(slow, { timeout: "1 minute" }))
+  yield* Effect.delay(Effect.forEach([0, 1], later.deployTo), "1 second")
+  yield* Fiber.join(open)
+  expect((yield* Effect.flip(at(1, later.join(first, fourth)))).message).toContain("go back to the earlier")
+  yield* Effect.forEach([0, 1], earlier.deployTo)
+  expect(yield* earlier.join(first, fourth)).toBe(2)
+}, { partitions: 2 })
+
+inCluster("messages for a type whose partitionKey is refused wait, and arrive after going back", function* () {
+  const [earlier, later] = [roomsBy("team"), roomsBy("name")]
+  yield* Effect.forEach([0, 1], earlier.deployTo)
+  yield* Effect.forEach([first, fourth], (team) => earlier.join(team, "hall"))
+  yield* Effect.forEach([0, 1], later.deployTo)
+  yield* Effect.all([later.send(fourth, first), later.send(first, fourth), Effect.sleep("3 seconds")])
+  yield* Effect.forEach([0, 1], earlier.deployTo)
+  yield* Effect.sleep("2 minutes")
+  expect([yield* earlier.join(fourth, first), yield* earlier.join(first, fourth)]).toEqual([2, 2])
+}, { partitions: 2 })
+
+inCluster("a message from another partition binds the partitionKey, and arrives after going back", function* () {
+  const [broken, mended, later] = [roomsBy("team", { dies: true }), roomsBy("team"), roomsBy("name")]
+  yield* Effect.forEach([0, 1], broken.deployTo)
+  yield* Effect.andThen(broken.send(fourth, first), Effect.sleep("3 seconds"))
+  yield* Effect.forEach([0, 1], later.deployTo)
+  expect((yield* Effect.flip(later.join(fourth, first))).message).toContain("go back to the earlier")
+  yield* Effect.forEach([0, 1], mended.deployTo)
+  expect(yield* Effect.delay(mended.join(fourth, first), "2 minutes")).toBe(2)
+}, { partitions: 2 })
 
 inCluster("the partitionKey of a canary that has stored nothing binds nobody", function* () {
   const fixed = roomsBy("team")

@@ -20,8 +20,8 @@ import type { Status } from "../../replicated/wire/Status.ts"
 import { acceptLetters, Sender } from "../letters.ts"
 import type { Samples, State } from "../state.ts"
 import { checkPlacement } from "./checkPlacement.ts"
-import { effectsOf, type Records } from "./effects.ts"
-import { mayBeDoubled, misplacementOf, sampleOf } from "./fit.ts"
+import { effectsOf } from "./effects.ts"
+import { mayBeDoubled, misplacementOf, type Records, sampleOf } from "./fit.ts"
 
 const pause = (why: string): Obstacle => ({ why, isLasting: false, isPause: true })
 
@@ -123,11 +123,17 @@ export class PartitionState implements Ownership {
     return misfit
   }
 
+  /** A new type is about to be registered with the key that it has. */
+  whyUnplaced(service: Compiled): string | undefined {
+    const misfit = this.misfitOf(service)
+    return misfit === unsampled ? undefined : misfit?.why
+  }
+
   warningsOf(services: ReadonlyArray<Compiled>): ReadonlyArray<string> {
     if (this.own?.mode === "replaced") return [`this partition ${Wire.whyIdle.replaced}`]
     return services.flatMap((service) => {
-      const misfit = this.misfitOf(service)
-      if (misfit !== undefined && misfit !== unsampled) return [misfit.why]
+      const why = this.whyUnplaced(service)
+      if (why !== undefined) return [why]
       return this.own !== undefined && mayBeDoubled(service, this.state.samples) ? [doubled(service)] : []
     })
   }

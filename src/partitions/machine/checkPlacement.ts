@@ -75,7 +75,7 @@ export function* checkPlacement(machine: Installed, ownership: Owned | undefined
   const { name, placement } = service
   if (ownership?.own === undefined) return { strays: [] }
   const { own, state: { samples } } = ownership
-  if (mayReplace(service, samples, records.get(name)?.data.stored)) return { strays: [] }
+  if (mayReplace(service, samples, machine, records)) return { strays: [] }
   const misplacement = misplacementOf(service, samples)
   if (placement === undefined || (misplacement !== undefined && misplacement.isAcceptable !== true)) {
     return { problem: misplacement?.why, strays: [] }

@@ -9,13 +9,10 @@ import type { Call } from "../../replicated/machine/Batch.ts"
 import { storedStateOf } from "../../replicated/machine/deploy/Upkeep.ts"
 import type { Effects, Machine } from "../../replicated/machine/Ownership.ts"
 import type { ServiceInstance } from "../../replicated/machine/ServiceInstance.ts"
-import type { Data, StoredState } from "../../replicated/machine/stored/StoredState.ts"
+import type { StoredState } from "../../replicated/machine/stored/StoredState.ts"
 import { Joining, Samples, type State } from "../state.ts"
-import { hasRows, misplacementOf } from "./fit.ts"
+import { mayReplace, misplacementOf, type Records } from "./fit.ts"
 import { applyTo, type Page, parse } from "./Page.ts"
-
-/** The data of all services, also of those that this node lacks. */
-export type Records = ReadonlyMap<string, { readonly data: Data }>
 
 const none: Effects = { states: new Map(), remembered: [] }
 
@@ -45,7 +42,7 @@ const ofPage = (machine: Machine, { changes, remembered }: Page): Effects => {
 /** What a call of the service of partitions changes elsewhere if it succeeds. Throws if it must not run. */
 export const effectsOf = (
   { payload, procedure }: Call,
-  { incoming }: State,
+  { incoming, samples }: State,
   machine: Machine,
   records: Records,
 ): Effects => {
@@ -58,8 +55,9 @@ export const effectsOf = (
     )
     if (other) throw new Error(`the new nodes give "${other.service}" another partitionKey: ${cure}`)
   }
-  if (procedure === "Replace" && hasSample(payload) && hasRows(records.get(payload.sample.service)?.data.stored)) {
-    throw new Error(`it has actors "${payload.sample.service}" by now`)
+  if (procedure === "Replace" && hasSample(payload)) {
+    const { service } = instanceOf(machine, payload.sample.service)
+    if (!mayReplace(service, samples, machine, records)) throw new Error(`"${service.name}" is in use by now`)
   }
   if (!hasText(payload)) return none
   if (procedure === "Sweep") return ofPage(machine, parse(payload.text))

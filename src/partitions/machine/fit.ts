@@ -6,9 +6,11 @@
 import { Result } from "effect"
 import { pickedBy } from "../../internal/functionText.ts"
 import type { Stored } from "../../model/table/Rows.ts"
+import type { Machine } from "../../replicated/machine/Ownership.ts"
 import type { Compiled } from "../../replicated/machine/service/Procedure.ts"
 import { tablesWithin } from "../../replicated/machine/stored/moves.ts"
 import { fingerprintOfFields, type Identity } from "../../replicated/machine/service/Placement.ts"
+import type { Data } from "../../replicated/machine/stored/StoredState.ts"
 import type { Samples } from "../state.ts"
 
 type Placed = Pick<Compiled, "name" | "placement">
@@ -24,13 +26,27 @@ export interface Misplacement {
 export const sampleOf = ({ name }: Placed, samples: Samples): Sample | undefined =>
   samples.find(({ service }) => service === name)
 
-/** Whether a partition has rows of a service. Without any, its partition key binds nothing there. */
-export const hasRows = (stored: Stored | undefined): boolean => tablesWithin(stored).some(({ rows }) => rows.size > 0)
+/** The data of all services, also of those that this node lacks. */
+export type Records = ReadonlyMap<string, { readonly data: Data }>
 
-/** Whether a version's partition key may take the place of the one that a partition has noted. */
-export const mayReplace = (service: Placed, samples: Samples, stored: Stored | undefined): boolean =>
+const hasRows = (stored: Stored | undefined): boolean => tablesWithin(stored).some(({ rows }) => rows.size > 0)
+
+/** Whether anything in a partition may depend on the partition key of a service: rows, a transaction, or messages on their way to it. */
+export const isBound = (name: string, { services, transactions }: Machine, records: Records): boolean =>
+  hasRows(records.get(name)?.data.stored) || transactions.open.values().some((open) => open.hasUsed(name)) ||
+  records.entries().some(([sender, { data }]) =>
+    services.get(sender)?.service.placement?.mayHaveRouted(name, data.stored)
+  )
+
+/** Whether a version gives a service another partition key than a partition has noted, and one that can be trusted. */
+export const hasOtherKey = (service: Placed, samples: Samples): boolean =>
   service.placement !== undefined && misplacementOf(service, samples) !== undefined &&
-  misplacementOf(service, []) === undefined && !hasRows(stored)
+  misplacementOf(service, []) === undefined
+
+/** Whether that key may take the place of the noted one. Nothing has been placed by a key that is still tentative. */
+export const mayReplace = (service: Placed, samples: Samples, machine: Machine, records: Records): boolean =>
+  hasOtherKey(service, samples) &&
+  (sampleOf(service, samples)?.isTentative === true || !isBound(service.name, machine, records))
 
 const isKnown = ({ exact, fingerprint }: Identity, sample: Sample): boolean => {
   if (sample.fingerprint === fingerprint || sample.accepted?.includes(exact) === true) return true

@@ -8,7 +8,7 @@ import { violated } from "../../internal/invariant.ts"
 import type { Range } from "../../model/Partition.ts"
 import type { Obstacle } from "../../replicated/machine/Obstacle.ts"
 import type { RunningReplica } from "../../replicated/replica/Replica.ts"
-import { mayReplace, misplacementOf } from "../machine/fit.ts"
+import { hasOtherKey, mayReplace, misplacementOf } from "../machine/fit.ts"
 import { partitionOf, type PartitionState, starting } from "../machine/PartitionState.ts"
 import { Transfer } from "../machine/Transfer.ts"
 import type { Installed, Observer, Signals } from "../../replicated/machine/Ownership.ts"
@@ -64,11 +64,17 @@ export class LocalPartition implements Observer {
       .every(({ service }) => !this.ownership.misfitOf(service)?.isLasting || this.mayReplace(service.name))
   }
 
-  /** Whether this program gives a type another partition key, and the partition has no rows of it. */
+  /** Whether this program gives a type another partition key. */
+  hasOtherKey(name: string): boolean {
+    const service = this.machine.services.get(name)?.service
+    return service !== undefined && hasOtherKey(service, this.ownership.state.samples)
+  }
+
+  /** Whether it does, and nothing in the partition depends on the earlier one. */
   mayReplace(name: string): boolean {
-    const { records, services } = this.machine
-    const service = services.get(name)?.service
-    return service !== undefined && mayReplace(service, this.ownership.state.samples, records.get(name)?.data.stored)
+    const { machine } = this
+    const service = machine.services.get(name)?.service
+    return service !== undefined && mayReplace(service, this.ownership.state.samples, machine, machine.records)
   }
 
   /** Whether this program's partition key of a type fits the samples of a partition. */

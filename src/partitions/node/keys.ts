@@ -1,5 +1,5 @@
 /**
- * Gives a type of actor another partition key, in a partition that has none of its rows. So a version that was tried and taken
+ * Gives a type of actor another partition key, in a partition where nothing depends on the earlier one. So a version that was tried and taken
  * back binds nobody.
  *
  * The partition notes the new key first, and only then reads those of the others. Of two that take different keys at once, at
@@ -16,9 +16,11 @@ import { clientAt, type Duty } from "./duty.ts"
 const ownSample = ({ local }: Duty, name: string): Samples[number] =>
   local.sample().find(({ service }) => service === name) ?? violated(`this program cannot place "${name}"`)
 
-/** Notes this program's key. The type does not serve yet. */
-export const replaceKey = (duty: Duty, name: string): Effect.Effect<void, Error> =>
-  Effect.suspend(() => duty.own.Replace({ sample: ownSample(duty, name) }))
+/** Notes this program's key, once nothing depends on the earlier one. The type does not serve yet. */
+export const replaceKey = Effect.fnUntraced(function* (duty: Duty, name: string) {
+  while (!duty.local.mayReplace(name)) yield* Effect.sleep("5 seconds")
+  yield* duty.own.Replace({ sample: ownSample(duty, name) })
+})
 
 /** Lets the type serve. Fails while another partition has another key, or does not answer. */
 export const confirmKey = Effect.fnUntraced(function* (duty: Duty, name: string) {

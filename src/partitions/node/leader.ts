@@ -87,7 +87,7 @@ function* tasksOf(duty: Leading, { own: owned, restoreIndex, state }: PartitionS
   }
   for (const { isTentative, service } of samples) {
     const what = `take this version's partitionKey of ${service}`
-    if (local.mayReplace(service)) yield { what, given: ["replace"], run: replaceKey(duty, service) }
+    if (local.hasOtherKey(service)) yield { what, given: ["replace"], run: replaceKey(duty, service) }
     else if (isTentative === true && local.fits(service, samples)) {
       yield { what, given: [], run: confirmKey(duty, service) }
     }

@@ -3,9 +3,10 @@
  *
  * @module
  */
-import { Array as Arr, Clock, Effect, Result } from "effect"
+import { Array as Arr, Clock, Effect } from "effect"
 import { counted } from "../../internal/counted.ts"
 import { buckets, contains, ownerOf, rangeAt } from "../../model/Partition.ts"
+import { hasCode } from "../../replicated/client/errors.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import type { ReplicatedClientService as Client } from "../../replicated/client/ReplicatedClientService.ts"
 import * as Rows from "../../replicated/client/Rows.ts"
@@ -24,14 +25,28 @@ const meet = Effect.fnUntraced(function* (client: Client) {
       `cluster ${cluster.name} is not one of several partitions, or its backup is from before a split`,
     )
   }
-  const ancestors = (yield* client.status).flatMap(({ status }) =>
-    Result.getOrUndefined(status)?.cluster?.ancestors ?? []
-  )
+  const statuses = Arr.getSuccesses((yield* client.status).map(({ status }) => status))
+  const ancestors = statuses.flatMap(({ cluster }) => cluster?.ancestors ?? [])
   const relatives = new Set([...ancestors, ...report.directory.map(({ id }) => id)])
   const ask = Effect.provideService(ReplicatedClient, client.partitions?.home ?? client)
   const actors = (yield* ask(Rows.directory)).filter(({ home }) => home === "all").map(({ name }) => name)
-  const backup = yield* (yield* ask(Partitions.client)).HeldFor()
-  return { ...report, backup, ...rangeAt(report.directory, report.from), actors, cluster, relatives, client, ask }
+  const { HeldFor, Samples } = yield* ask(Partitions.client)
+  const backup = yield* HeldFor()
+  // An older node does not say which of its services are actors.
+  const samples = yield* Effect.catchIf(Samples(), (error) => hasCode(error, "NoProcedure"), () => Effect.undefined)
+  const lacking = statuses.flatMap(({ unserved = [] }) => unserved)
+    .filter((name) => !actors.includes(name) && samples?.some(({ service }) => service === name) !== false)
+  return {
+    ...report,
+    backup,
+    lacking,
+    ...rangeAt(report.directory, report.from),
+    actors,
+    cluster,
+    relatives,
+    client,
+    ask,
+  }
 })
 
 type Met = Effect.Success<ReturnType<typeof meet>>
@@ -60,6 +75,17 @@ const checkRanges = Effect.fnUntraced(function* (all: ReadonlyArray<Met>) {
   for (const [one, next] of Arr.zip(all, all.slice(1))) {
     if (!one.relatives.isDisjointFrom(next.relatives)) continue
     return yield* refuse(`the clusters ${one.cluster.name} and ${next.cluster.name} belong to different deployments`)
+  }
+})
+
+/** Only a program that has a type can mend its counters. Wrong ones would make a partition drop its later messages. */
+const checkTypes = Effect.fnUntraced(function* (all: ReadonlyArray<Met>) {
+  for (const { lacking: [type], number } of all) {
+    if (type === undefined) continue
+    return yield* refuse(
+      `the partitions are not of one moment, and the program of partition ${number} lacks the actors "${type}", whose messages ` +
+        "may be out of step: start its nodes with a version that has them, or restore all partitions from one backup",
+    )
   }
 })
 
@@ -131,6 +157,7 @@ export const resume = Effect.fnUntraced(function* (clients: ReadonlyArray<Client
   const sumOf = (kind: "lost" | "repeated") => faults.reduce((sum, fault) => sum + fault[kind], 0)
   const loss = { lost: sumOf("lost"), repeated: sumOf("repeated") }
   const areMixed = restored.some(({ backup }) => backup === null || backup !== restored[0]?.backup)
+  if (alone !== undefined || areMixed) yield* checkTypes(all)
   if (!acceptsLoss && (alone !== undefined || areMixed || faults.length > 0)) {
     const why = alone ? `partition ${alone.number} was restored alone` : "the backups are of different moments"
     return yield* refuse(

@@ -65,6 +65,8 @@ export interface Ownership {
   readonly isChecking: boolean
   /** Why a request cannot run here now; `undefined` if it can. A watch has no procedure. */
   obstacleTo(service: Compiled, procedure: Procedure | undefined, asked: Asked): Obstacle | undefined
+  /** Why this version cannot tell which partition has the rows of a service; `undefined` if it can. */
+  whyUnplaced(service: Compiled): string | undefined
   /** Whether a service must run no due rows. */
   suspends(service: Compiled): boolean
   /** Whether its migrations and index builds must wait. */

@@ -63,6 +63,7 @@ export interface Machine {
   readonly relatedTo: (service: ServiceInstance) => ReadonlyArray<ServiceInstance>
   readonly isLocked: (service: string, table: string, key: Key) => boolean
   readonly hasLocks: (service: string) => boolean
+  readonly whyUnplaced: (service: string) => string | undefined
 }
 
 const isReading = "it is read-only, and returned another state or changes; return the state that it was given"
@@ -86,6 +87,7 @@ export class ServiceInstance {
   private readonly onResults: (results: ReadonlyArray<ServiceResult>) => void
   private readonly isLocked: Call["isLocked"]
   private readonly hasLocks: Call["hasLocks"]
+  private readonly whyUnplaced: Call["whyUnplaced"]
   private readonly slowState = new SlowStateDetector()
   private readonly hiddenTables = (): ReadonlyArray<string> => this.state.hiddenTables.map(({ name }) => name)
 
@@ -102,6 +104,7 @@ export class ServiceInstance {
     this.onResults = commit
     this.isLocked = (table, key) => isLocked(service.name, table, key)
     this.hasLocks = () => hasLocks(service.name)
+    this.whyUnplaced = machine.whyUnplaced
     this.providedSchemas = once(() => {
       const related = relatedTo(this).map(({ service: { name, provided } }) => [name, provided.schemas] as const)
       return withBorrowed(service.provided.schemas, new Map(related))
@@ -245,6 +248,7 @@ export class ServiceInstance {
       providedSchemas: this.providedSchemas,
       longestRunMs: context.longestRunMs,
       partition: context.partition,
+      whyUnplaced: this.whyUnplaced,
     }
     const run = (state: unknown, isAgain: boolean) => {
       const own = isAgain && thawsItself ? { ...plain, mustThaw: true } : plain

@@ -79,6 +79,8 @@ export interface Call {
   readonly mustThaw?: boolean | undefined
   /** Present if the cluster is one of several partitions. */
   readonly partition?: OwnPartition | undefined
+  /** Why this version cannot tell which partition has the actors of a service; `undefined` if it can. */
+  readonly whyUnplaced?: ((service: string) => string | undefined) | undefined
 }
 
 /** The Schemas in the option `provided` of a service, and of all services that it can reach or that can reach it. Its own go first. */
