@@ -13,6 +13,7 @@ inCluster("each rejection has its code, and a client finds the usual ones in the
     NoService: client.call({ ...put, service: "Nobody" }),
     NoProcedure: client.call({ ...put, procedure: "Take" }),
     BadPayload: client.call({ ...put, payload: { key: "ann", payload: { text: 1 } } }),
+    Forbidden: client.call({ ...put, procedure: "Ring" }),
     NotReadOnly: client.query(put, "stale"),
   }
   for (const [code, request] of Object.entries<Effect.Effect<unknown, { readonly _tag: string }>>(asked)) {
@@ -20,7 +21,6 @@ inCluster("each rejection has its code, and a client finds the usual ones in the
     expect(error).toMatchObject({ _tag: "Rejected", code })
     expect(codeOfRejection({ _tag: "Invalid", problem: Reflect.get(error, "problem") })).toBe(code)
   }
-  expect(yield* Effect.flip(client.call({ ...put, procedure: "Ring" }))).toMatchObject({ code: "Forbidden" })
 })
 
 it("a code of a later version counts as none", () => {

@@ -17,6 +17,7 @@ const codeInWords = (problem: string): RejectionCode => {
   if (problem.startsWith("there is no service ")) return "NoService"
   if (saysNoProcedure(problem)) return "NoProcedure"
   if (problem.endsWith("may change things: call it")) return "NotReadOnly"
+  if (problem.includes(" is internal: ") || problem.endsWith("needs the node's token")) return "Forbidden"
   if (problem.startsWith("the payload ")) return "BadPayload"
   return problem === noOperator || problem === noWriteSets ? "Unsupported" : "BadRequest"
 }

@@ -14,7 +14,7 @@ import { messageOf } from "../../internal/messageOf.ts"
 import { Timers } from "../../internal/time/Timers.ts"
 import type { ActorKey } from "../../model/ActorKey.ts"
 import { nestsAtMost } from "../../model/Json.ts"
-import { Unavailable } from "../../replicated/client/errors.ts"
+import { hasCode, Unavailable } from "../../replicated/client/errors.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import type { ReplicatedClientService } from "../../replicated/client/ReplicatedClientService.ts"
 import { keysOf, keysOfService } from "../../replicated/machine/service/annotations.ts"
@@ -102,11 +102,15 @@ const mismatchOfActor = (fault: string): string => {
   return `the ${what} does not match its Schema: ${own}`
 }
 
-const payloadFor = ({ endpoint: { body, rpc }, key }: Target, given: Schema.Json): Payload => {
+const payloadFor = (
+  { endpoint: { body, rpc }, key }: Target,
+  given: Schema.Json,
+  mayBeTakenElsewhere: () => boolean,
+): Payload => {
   // On the path of its service, the body of an actor's procedure has the key too.
   const hasBody = body !== undefined || (key === undefined && keysOf(rpc) !== undefined)
-  if (!hasBody && !isEmpty(given)) return takesNone
-  const payload = hasBody ? given : null
+  if (!hasBody && !isEmpty(given) && !mayBeTakenElsewhere()) return takesNone
+  const payload = hasBody || !isEmpty(given) ? given : null
   const json = key === undefined ? payload : { key, payload }
   if (!nestsAtMost(json, maxDepth)) {
     return badPayload(`the payload nests deeper than ${maxDepth} levels: make it flatter`)
@@ -170,7 +174,9 @@ const call = (
   const { endpoint, service: { service: { name: service } } } = target
   const [{ isReadOnly, rpc }, { access, headers }] = [endpoint, posted]
   const type = target.key === undefined ? typeOfServices : typeOfActors
-  const payload = Result.flatMap(jsonOf(posted, type), (json) => payloadFor(target, json))
+  // During a deploy, the leader's version may take what this one does not. A slow key must not reach the routing unchecked.
+  const mayBeTakenElsewhere = () => versions.isDeploying?.() === true && endpoint.procedure.bucketOf?.mayBeSlow !== true
+  const payload = Result.flatMap(jsonOf(posted, type), (json) => payloadFor(target, json, mayBeTakenElsewhere))
   if (Result.isFailure(payload)) return Effect.succeed(ProblemDetails.toResponse(payload.failure))
   const asked = {
     service,
@@ -188,16 +194,15 @@ const call = (
       {
         onFailure: (error) =>
           Effect.succeed(
-            problem !== undefined && error._tag === "Rejected" ? refusalOfPayload(problem) : clusterResponseOf(error),
+            problem !== undefined && hasCode(error, "BadPayload")
+              ? refusalOfPayload(problem)
+              : clusterResponseOf(error),
           ),
-        onSuccess: (exit) =>
-          exit._tag === "Success" && endpoint.status !== noContent && LongJson.isLong(exit.value)
-            ? longResponseTo(endpoint, exit.value)
-            : Effect.succeed(responseTo(service, endpoint, exit)),
+        onSuccess: (exit) => exit._tag === "Success" && endpoint.status !== noContent && LongJson.isLong(exit.value)
+          ? longResponseTo(endpoint, exit.value)
+          : Effect.succeed(responseTo(service, endpoint, exit)),
       },
     )
-  // During a deploy, the leader's version may take what this one does not. A slow key must not reach the routing unchecked.
-  const mayBeTakenElsewhere = () => versions.isDeploying?.() === true && endpoint.procedure.hasQuickPayload()
   return Effect.flatMap(
     check(target, payload.success, access),
     ({ problem }) =>

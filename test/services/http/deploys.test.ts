@@ -8,7 +8,9 @@ import { alone, requestOf } from "./fixture.ts"
 
 const tillWith = (field: string) =>
   ReplicatedService.make("Till", {
-    rpcs: RpcGroup.make(Rpc.make("Pay", { payload: { [field]: Schema.Int } })),
+    rpcs: RpcGroup.make(
+      Rpc.make("Pay", { payload: { [field]: Schema.Int.check(Schema.makeFilter((amount) => amount > 0)) } }),
+    ),
     state: Schema.Int,
     initial: 0,
     handlers: { Pay: (count) => Effect.succeed([count + 1, undefined]) },
