@@ -50,7 +50,7 @@ export const Entry = Schema.Struct({
   procedure: Schema.String,
   /** JSON, which only its receiver decodes. So an entry outlasts a version that cannot read it. */
   payload: Schema.String,
-  /** How many migrations its payload had when it was made, if any. See `PayloadMigrations.ts`. */
+  /** Stands for the migrations that its payload had when it was made, if any. See `PayloadMigrations.ts`. */
   version: Schema.optionalKey(Schema.Natural),
   /** What middleware had provided to the sender, as JSON. */
   provided: Schema.optionalKey(Schema.String),

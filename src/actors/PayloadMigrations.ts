@@ -1,7 +1,7 @@
 /**
  * The migrations of the payloads that wait for one procedure or job.
  *
- * An entry notes how many steps there were when it was made, and passes the later ones when it is read. So nothing stored
+ * An entry notes which steps there were when it was made, and passes the later ones when it is read. So nothing stored
  * changes, and it does not matter in which outbox, channel or backup the entry has waited.
  *
  * @module
@@ -10,6 +10,7 @@ import { Cause, Context, Exit, Predicate, Record, Schema } from "effect"
 import { memoize } from "effect/Function"
 import type * as Rpc from "effect/rpc/Rpc"
 import { messageOf } from "../internal/messageOf.ts"
+import { ofText } from "../model/hash.ts"
 import * as Shape from "../replicated/machine/callers/Shape.ts"
 import type { OfPayload } from "../replicated/machine/deploy/Migration.ts"
 import { passThrough, problemWithReversal, remainderWithout } from "../replicated/machine/deploy/reversals.ts"
@@ -28,9 +29,7 @@ const isFields = (json: Schema.Json | undefined): json is Schema.JsonObject => P
 
 /** The fields of a payload that a step names, and the others. */
 const divided = (payload: Schema.Json, shape: Shape.Shape): readonly [Schema.Json, Schema.JsonObject] => {
-  if (shape === null || !("fields" in shape)) return [payload, {}]
-  // A procedure without a payload has no fields.
-  if (!isFields(payload)) return [payload ?? {}, {}]
+  if (shape === null || !("fields" in shape) || !isFields(payload)) return [payload, {}]
   const isNamed = (name: string) => Object.hasOwn(shape.fields, name)
   return [Record.filter(payload, (_, name) => isNamed(name)), Record.filter(payload, (_, name) => !isNamed(name))]
 }
@@ -90,25 +89,36 @@ export const check = (owner: string, steps: ReadonlyArray<OfPayload>): void => {
   if (problem !== undefined) throw new TypeError(`${owner}: ${problem}`)
 }
 
-/** A payload as it waits. `version` counts the steps that its sender knew. */
+/** A payload as it waits. `version` stands for the steps that its sender knew. */
 export interface Waiting {
   readonly payload: string
   readonly version?: number | undefined
 }
 
+/** A digest of the names of some steps, in their order. Stored entries have it. */
+const versionOf = (steps: ReadonlyArray<OfPayload>): number | undefined =>
+  steps.length === 0 ? undefined : ofText(JSON.stringify(steps.map(({ name }) => name))) >>> 0
+
+const unknownSteps = "its payload has had a migration that this version lacks, or lists in another order; " +
+  "deploy a version whose list begins with the earlier steps"
+
 /** The steps for a payload, and the fields that lead to it in the JSON of an entry. */
 export class PayloadMigrations {
   private readonly steps: ReadonlyArray<OfPayload>
   private readonly path: ReadonlyArray<string>
+  /** The version after each number of steps. */
+  private readonly versions: ReadonlyArray<number | undefined>
 
   constructor(steps: ReadonlyArray<OfPayload>, path: ReadonlyArray<string> = []) {
     this.steps = steps
     this.path = path
+    this.versions = Array.from({ length: steps.length + 1 }, (_, count) => versionOf(steps.slice(0, count)))
   }
 
   /** What a new entry notes. */
   get stamp(): { readonly version?: number } {
-    return this.steps.length === 0 ? {} : { version: this.steps.length }
+    const version = this.versions.at(-1)
+    return version === undefined ? {} : { version }
   }
 
   /** The steps for the results of this job. Each comes with the job's payload. */
@@ -116,17 +126,14 @@ export class PayloadMigrations {
     return new PayloadMigrations(this.steps, ["payload", "payload"])
   }
 
-  /** The JSON of a payload in this version's form. Throws if a step fails, or if a later version has made it. */
-  read({ payload, version = 0 }: Waiting): Schema.Json {
+  /** The JSON of a payload in this version's form. Throws if a step fails, or if a version with other steps has made it. */
+  read({ payload, version }: Waiting): Schema.Json {
     const { path, steps } = this
-    if (version === steps.length) return JSON.parse(payload)
-    if (version > steps.length) {
-      throw new Error(
-        "its payload has had a migration that this version lacks; deploy a version that lists it, or one that also reverses it",
-      )
-    }
+    const passed = this.versions.indexOf(version)
+    if (passed === steps.length) return JSON.parse(payload)
+    if (passed < 0) throw new Error(unknownSteps)
     const apply = (step: OfPayload, json: Schema.Json) => converterOf(step)(json)
-    return within(JSON.parse(payload), path, (json) => passThrough(steps.slice(version), json, apply, remainderWithout))
+    return within(JSON.parse(payload), path, (json) => passThrough(steps.slice(passed), json, apply, remainderWithout))
   }
 }
 

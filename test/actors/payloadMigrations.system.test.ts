@@ -3,7 +3,7 @@ import { expect, it } from "@effect/vitest"
 import { Effect, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { Actor, Job, Migration, ReadOnly } from "@synod/synod"
-import { TestCluster } from "@synod/synod/testing"
+import { busyFor, TestCluster } from "@synod/synod/testing"
 import { preflight } from "../../src/replicated/machine/deploy/preflight.ts"
 import { compile } from "../../src/replicated/machine/service/Procedure.ts"
 import { finish } from "../../src/replicated/machine/snapshot/Work.ts"
@@ -133,6 +133,26 @@ inCluster("a version without the step does not take a new payload for an old one
   expect(yield* seenLater).toEqual([])
   expect(yield* faults).toEqual(Array(3).fill(expect.stringContaining("a migration that this version lacks")))
 }, options)
+
+inCluster("a step that is listed before a deployed one converts nothing twice", function* () {
+  yield* deploy([toCents], { isDown: true })
+  yield* makeAll(300)
+  yield* deploy([scaled("inserted", (same) => same), toCents])
+  expect(yield* seenLater).toEqual([])
+  expect(yield* faults).toEqual(Array(3).fill(expect.stringContaining("or lists in another order")))
+}, options)
+
+inCluster("a worker stops an endless step of a job that was ready before the deploy", function* () {
+  const withoutWorkers = first.services.map((one) => ({ ...one, singletons: {} }))
+  yield* TestCluster.use(({ deploy }) => deploy(withoutWorkers))
+  const till = (yield* first.Till.client)("own")
+  yield* till.Later({ amount: 3, note: "job" })
+  // By then the leader checks a waiting job only once a minute.
+  yield* Effect.sleep("130 seconds")
+  yield* deploy([scaled("slow", (amount) => (busyFor(3000), amount))])
+  expect(yield* Effect.repeat(Effect.delay(faults, 100), { until: ({ length }) => length > 0, times: 100 }))
+    .toEqual([expect.stringContaining("the migrations of its payload were stopped")])
+}, { ...options, timeLimits: true })
 
 it("preflight passes waiting payloads through the steps", () => {
   const bench = new Bench(...first.services, Queues)

@@ -21,6 +21,7 @@ import {
 import { logSafely } from "../../internal/logging.ts"
 import { messageOf, unprintable } from "../../internal/messageOf.ts"
 import { limitStalls } from "../../internal/time/stalls.ts"
+import { Timers } from "../../internal/time/Timers.ts"
 import { trimmed } from "../../internal/trimmed.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import { withOwnLiveQueries } from "../../replicated/client/siblings.ts"
@@ -28,6 +29,7 @@ import { shortenDefect } from "../../replicated/machine/run/longDefects.ts"
 import { toMs } from "../../services/stores/rows.ts"
 import { HostCommand } from "../../services/workers.ts"
 import { keptError } from "../keptError.ts"
+import type { Waiting as WaitingPayload } from "../PayloadMigrations.ts"
 import { readPayload } from "../unreadable.ts"
 import { asText, failure } from "./failures.ts"
 import { Intake } from "./Intake.ts"
@@ -113,6 +115,19 @@ const logDefect = (cause: Cause.Cause<unknown>): Effect.Effect<void> =>
 
 /** A Schedule may retry for ever, so the log shows attempts 10, 100, 1000 and so on. */
 const isWorthWarning = (attempt: number): boolean => attempt > 1 && Number.isInteger(Math.log10(attempt))
+
+/** The migrations of a payload get this long, and as long again per megabyte. */
+const migrationMs = 1000
+
+/** Decodes the payload of a job, or says why it cannot. An endless migration would block the whole process. */
+const payloadOf = ({ migrations, payloads }: Work, waiting: WaitingPayload) =>
+  Timers.useSync(({ within }): Result.Result<unknown, string> => {
+    const read = () => readPayload(payloads(), migrations, waiting)
+    if (within === undefined || waiting.version === migrations.stamp.version) return read()
+    const limitMs = Math.ceil(migrationMs * (1 + waiting.payload.length / 2 ** 20))
+    const overrun = `the migrations of its payload were stopped after ${limitMs} ms; look for an endless loop`
+    return Option.getOrElse(within(limitMs, read), () => Result.fail(overrun))
+  })
 
 /** How an attempt has ended. A retry comes with its running Schedule. */
 type Conclusion =
@@ -222,11 +237,11 @@ export class Runner {
   }
 
   private conclude(job: Claimed, lease: Lease, json: string): Effect.Effect<Conclusion, never, ReplicatedClient> {
-    const decided = Effect.flatMap(Clock.currentTimeMillis, (beganMs) => {
-      const { migrations, payloads } = this.work
-      const payload = readPayload(payloads(), migrations, { payload: json, version: job.version })
-      if (Result.isFailure(payload)) return this.decline(payload.failure)
-      return Effect.flatMap(this.attempt(job, lease, payload.success), (exit) => this.judge(job, lease, exit, beganMs))
+    const decided = Effect.gen({ self: this }, function* () {
+      const beganMs = yield* Clock.currentTimeMillis
+      const payload = yield* payloadOf(this.work, { payload: json, version: job.version })
+      if (Result.isFailure(payload)) return yield* this.decline(payload.failure)
+      return yield* this.judge(job, lease, yield* this.attempt(job, lease, payload.success), beganMs)
     })
     const contained = Effect.provideService(containing(decided), ReplicatedClient, this.client)
     const guarded = Effect.scoped(Effect.andThen(limitBlocking(this.work), contained))

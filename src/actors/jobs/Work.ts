@@ -18,7 +18,7 @@ export type Offer = (entry: Entry) => Effect.Effect<void>
 export interface Worker {
   readonly uses: ReadonlyArray<ReplicatedService.Any>
   readonly offer: Offer
-  /** Why this version cannot run a job with this JSON as its payload, after so many migrations; `undefined` if it can. */
+  /** Why this version cannot run a job with this JSON as its payload, and this `version` of an entry; `undefined` if it can. */
   readonly faultIn: (payload: string, version?: number) => string | undefined
   readonly run: ReplicatedService.Singletons[string]
 }
