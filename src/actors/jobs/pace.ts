@@ -114,7 +114,7 @@ class Slices {
 
   /** Whether a fiber that begins or resumes must wait. */
   holdsBack(): boolean {
-    if (!this.pace.enter(this, this.after)) this.beganMs = monotonicMs(this.clock)
+    this.enter()
     return this.pace.waitMs(this.after) > 0 || this.isOver()
   }
 
@@ -130,8 +130,15 @@ class Slices {
       return
     }
     const ms = this.pace.waitMs(this.after)
-    if (ms > 0) this.after(ms, () => this.runWhenFree(task))
-    else task()
+    if (ms > 0) return this.after(ms, () => this.runWhenFree(task))
+    // Effect does not ask before a fiber goes on that the scheduler has made yield.
+    this.enter()
+    task()
+  }
+
+  /** The time for which an attempt has waited is no part of its slice. */
+  private enter(): void {
+    if (!this.pace.enter(this, this.after)) this.beganMs = monotonicMs(this.clock)
   }
 
   private rest(): void {
