@@ -24,6 +24,8 @@ const isCrowd = (lanes: Lanes | undefined): boolean => lanes?.size === crowdSize
 export const kindOf = ({ procedure, sender }: Runnable): string =>
   sender === undefined ? procedure : `sent ${procedure}`
 
+const groupAt = (ms: number, runnable: Runnable): string => `at ${Math.floor(ms / togetherMs)} ${kindOf(runnable)}`
+
 const always = (): boolean => true
 
 export class Crowds {
@@ -35,8 +37,10 @@ export class Crowds {
     const ofOrigin = origin === undefined ? undefined : this.add(`from ${origin}`, lane)
     // It must not make a crowd of the other runs that have come with it.
     if (isCrowd(ofOrigin)) return always
-    const ofTime = this.add(`at ${Math.floor(cameMs / togetherMs)} ${kindOf(runnable)}`, lane)
-    return () => isCrowd(ofOrigin) || isCrowd(ofTime)
+    const ofTime = this.add(groupAt(cameMs, runnable), lane)
+    // The first runs of a crowd may come just before their span of time ends.
+    const next = groupAt(cameMs + togetherMs, runnable)
+    return () => isCrowd(ofOrigin) || isCrowd(ofTime) || isCrowd(this.groups.get(next))
   }
 
   private add(group: string, lane: string): Lanes {
