@@ -13,7 +13,7 @@ import * as Table from "../../../../model/Table.ts"
 import { compile, type Compiled } from "../../../../replicated/machine/service/Procedure.ts"
 import { Migration, ReplicatedService } from "../../../../replicated/mod.ts"
 import { type Any, type Field, jsonOf, type Leaf, schemasOf, structOf } from "./fields.ts"
-import type { Conversion, Index, Put, Step, Version } from "./History.ts"
+import { type Conversion, type Index, type Put, reversedBy, type Step, type Version } from "./History.ts"
 
 /** The table of any version. */
 export type Rows = Table.Table<unknown, Table.Key, { readonly [index: string]: Table.Key }>
@@ -100,7 +100,7 @@ const migrationOf: (step: Step) => Migration.Migration = Function.memoize((step:
   const { before, name } = step
   if (step._tag === "Conversion") {
     const table = ["state", ...before.place].join(".")
-    return { name, table: step.of === "rows" ? table : undefined, ...conversionOf(step) }
+    return { name, table: step.of === "rows" ? table : undefined, reverses: reversedBy(step), ...conversionOf(step) }
   }
   const [old, { place }] = [new Code(before), step.after]
   const next = step._tag === "Move" ? old : new Code({ ...step.after, indexes: {} })

@@ -136,12 +136,18 @@ const corrected = (version: Version): Version => ({
   forgotten: [],
 })
 
+const undo = "undo "
+
+/** The name of the step that this one takes back, if any. It comes right before this one. */
+export const reversedBy = ({ name }: Conversion): string | undefined =>
+  name.startsWith(undo) ? name.slice(undo.length) : undefined
+
 /** The manual's way to roll back: the old Schema, with the last migration and one that reverses it. */
 const reversed = (version: Version): Version => {
   const last = version.steps.at(-1)
   if (last?._tag !== "Conversion") return version
   const { from: to, name, to: from } = last
-  return converted(version, { ...last, name: `undo ${name}`, from, to, fault: "none", isForgotten: false })
+  return converted(version, { ...last, name: undo + name, from, to, fault: "none", isForgotten: false })
 }
 
 export const edited = (version: Version, edit: Edit): Version => {

@@ -10,7 +10,7 @@ import { partAt } from "../../../../model/storable/Storable.ts"
 import { compare, isSame, type Key } from "../../../../model/table/Key.ts"
 import { Code, functionOf, jsonCodecOf, textOf } from "./Code.ts"
 import { jsonOf, schemasOf } from "./fields.ts"
-import type { Conversion, Index, Step, Version } from "./History.ts"
+import { type Conversion, type Index, reversedBy, type Step, type Version } from "./History.ts"
 
 /** The key of a row in an index, or `undefined` if the index leaves it out. */
 export type Position = Key | undefined
@@ -167,8 +167,11 @@ export class Twin {
 
   private migrated(row: Stored): Stored {
     const [step, ...pending] = row.pending
-    const json = step && attempt(() => this.convert(step, row.json))
-    return json === undefined ? row : this.migrated({ ...row, json, pending })
+    if (step === undefined) return row
+    const json = attempt(() => this.convert(step, row.json))
+    if (json !== undefined) return this.migrated({ ...row, json, pending })
+    const [next, ...rest] = pending
+    return next !== undefined && reversedBy(next) === step.name ? this.migrated({ ...row, pending: rest }) : row
   }
 
   private convert({ name }: Step | Conversion, json: Schema.JsonObject): Schema.JsonObject {
