@@ -81,6 +81,8 @@ export const Entry = Schema.Struct({
   wasTimer: Schema.optionalKey(Schema.Literal(true)),
   /** The actor whose call or timer has begun its chain. Default: its sender. */
   origin: Schema.optionalKey(Schema.String),
+  /** Names the timers that one chain has set at other actors. They pass it on to what they send, so their jobs take turns as one. */
+  crowd: Schema.optionalKey(Schema.String),
   /** Present if it is charged to its accounts: see `Room.ts`. */
   tier: Schema.optionalKey(Schema.String),
 })
@@ -145,6 +147,9 @@ const isCharged = (draft: Draft): draft is Charged => draft.tier !== undefined &
 export const originOf = (type: string, { actor, origin }: Pick<Draft, "actor" | "origin">): string =>
   origin ?? shortened(nameOfActor(type, actor))
 
+/** Whose turn a job takes in the round of origins. Stored rows have it, so an edit needs a new name for their index. */
+export const originOfJob = (job: Entry): string => job.crowd ?? originOf(job.service, job)
+
 /** The names of the accounts that an entry is charged to. Stored rows have them, so an edit needs a new name for their index. */
 export const accounts = {
   origin: ({ origin }: Charged): string => origin,
@@ -172,7 +177,7 @@ export const Outbox = Table.schema(Entry, {
     faulty: ({ fault }) => fault === undefined ? null : true,
     jobStates: ({ procedure, progress }) => progress && placeOf(procedure, progress),
     jobRounds: ({ actor, procedure, progress }) => progress && turnOf(procedure, actor, progress),
-    jobOrigins: (job) => job.progress && turnOfOrigin(job.procedure, originOf(job.service, job), job.progress),
+    jobOrigins: (job) => job.progress && turnOfOrigin(job.procedure, originOfJob(job), job.progress),
     jobLosses: ({ procedure, progress }) => progress && lossOf(procedure, progress),
     jobIds: ({ id, progress }) => progress && id,
     jobNames: ({ actor, kind, name, procedure }) =>

@@ -183,6 +183,23 @@ export class Room {
     return admitted
   }
 
+  /** The crowd of a new timer, if it has one. `type` is that of its actor. */
+  crowdOfTimer(type: string, timer: Outbox.Draft): Pick<Outbox.Draft, "crowd"> {
+    const { handled } = this
+    const origin = handled === undefined ? Outbox.originOf(type, timer) : Outbox.originOf(handled.type, handled.entry)
+    const isOwn = origin === Outbox.originOf(type, { actor: timer.actor })
+    // It has a name of its own, or a timer would wait for the fan-outs of that actor for as long as it repeats.
+    return { ...!isOwn && { crowd: `timers from ${origin}` }, ...this.inheritedCrowd(timer) }
+  }
+
+  /** A run that fans out leaves its crowd, or the others in that would wait for it. Its own jobs are no fan-out. */
+  private inheritedCrowd({ kind, origin }: Outbox.Draft): Pick<Outbox.Draft, "crowd"> {
+    const crowd = this.handled?.entry.crowd
+    if (crowd === undefined) return {}
+    const isOwnJob = kind === "job" && origin === undefined
+    return isOwnJob || this.count("in its crowd") <= limits.maxSentInCrowd ? { crowd } : {}
+  }
+
   private findRoom(draft: Outbox.Draft, place: Place): Result.Result<Outbox.Draft, string> {
     const { handled } = this
     const lack = this.lackInLane(draft, place) ?? this.lackUnderName(draft, place)
@@ -193,7 +210,12 @@ export class Room {
     if (handled === undefined) return this.charge(draft, place)
     const { entry, entry: { tier }, type } = handled
     const isOverfill = this.isLong && isLaneFull(Table.unlocked(place.outbox), draft)
-    const next = { ...draft, origin: Outbox.originOf(type, entry), ...isOverfill && { overfills: this.overfills + 1 } }
+    const next = {
+      ...draft,
+      origin: Outbox.originOf(type, entry),
+      ...this.inheritedCrowd(draft),
+      ...isOverfill && { overfills: this.overfills + 1 },
+    }
     const takesItsPlace = type === place.type && !place.isLater && this.sent <= Outbox.weightOf(entry)
     return takesItsPlace ? Result.succeed(tier === undefined ? next : { ...next, tier }) : this.charge(next, place)
   }

@@ -308,7 +308,9 @@ export class Turn implements Running {
       this.checkWrite()
       this.create()
       const dates = this.delayed(datesOf("a timer", timing, todayMs), todayMs)
-      this.setOutbox(Table.set(this.outbox, { ...draft, kind: "timer", lane: name, number: 0, dueMs: null, ...dates }))
+      const timer: Outbox.Entry = { ...draft, kind: "timer", lane: name, number: 0, dueMs: null, ...dates }
+      const crowd = isReplayed(this.info) ? {} : this.room.crowdOfTimer(this.address.name, this.withOrigin(timer))
+      this.setOutbox(Table.set(this.outbox, { ...timer, ...crowd }))
       this.mark(Deletions.timers, name, true)
     })
   }

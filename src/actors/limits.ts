@@ -97,3 +97,6 @@ export const heldPageLength = 16_384
 
 /** How many stored keys show whether a deploy has changed a partition key. */
 export const sampledKeys = 16
+
+/** So many messages and timers of one run stay in its crowd. The rest are a fan-out of its own. */
+export const maxSentInCrowd = 16

@@ -49,7 +49,7 @@ export const Lines = Table.schema(Line, { key: ({ id }) => id, indexes: { by: ({
 const State = Schema.Struct({ topic: Schema.String })
 
 export type Room = Actor.Self<typeof Room, typeof State.Type, { lines: typeof Lines }>
-type Script = (room: Room) => ReplicatedService.Body<unknown, Refused, unknown>
+export type Script = (room: Room) => ReplicatedService.Body<unknown, Refused, unknown>
 
 const scripts: Array<Script> = []
 

@@ -265,7 +265,7 @@ const faultOfResult = ({ jobs }: Type, job: Job, { result }: Ending): string | u
 }
 
 const resultOf = (
-  { actor, hops, origin, payload, procedure, provided, service, version }: Job,
+  { actor, crowd, hops, origin, payload, procedure, provided, service, version }: Job,
   { result }: Ending,
 ): Outbox.Draft => ({
   actor,
@@ -278,6 +278,7 @@ const resultOf = (
   lane: Outbox.laneTo(service, actor),
   ...provided !== undefined && { provided },
   ...origin !== undefined && { origin },
+  ...crowd !== undefined && { crowd },
   ...version !== undefined && { version },
 })
 

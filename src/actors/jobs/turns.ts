@@ -3,7 +3,7 @@
  * first. So the backlog of one actor makes another wait only until some attempt ends.
  *
  * One call may also make thousands of actors enqueue a job each. So after a job whose chain has begun at another actor, the
- * origins of chains have a turn, in a round of their own.
+ * origins of chains have a turn, in a round of their own. The timers that one chain has set count as one origin there.
  *
  * Nothing here takes a lock, so a transaction holds up only the jobs that it has touched.
  *
@@ -13,7 +13,7 @@ import { Option } from "effect"
 import { violated } from "../../internal/invariant.ts"
 import * as Table from "../../model/Table.ts"
 import { queueOf } from "../../services/stores/queue/ofActors.ts"
-import { type Entry, isBuilt, ofBegunJobs, originOf, type Outbox } from "../Outbox.ts"
+import { type Entry, isBuilt, ofBegunJobs, originOf, originOfJob, type Outbox } from "../Outbox.ts"
 import { type Begun, isBegun } from "./lifecycle.ts"
 import { maxJobsPerCall } from "./limits.ts"
 import type { Demand, OriginTurn } from "./procedures.ts"
@@ -76,8 +76,6 @@ const nextOfActors = (
   }
   return best?.next
 }
-
-const originOfJob = (job: Begun): string => originOf(job.service, job)
 
 const beganElsewhere = (job: Begun): boolean => originOfJob(job) !== originOf(job.service, { actor: job.actor })
 

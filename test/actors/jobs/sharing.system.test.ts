@@ -7,7 +7,7 @@ import { busyFor, TestCluster } from "@synod/synod/testing"
 import { worksOf } from "../../../src/actors/jobs/Work.ts"
 import { workApart } from "../../../src/actors/jobs/worker.ts"
 import { bucketOf } from "../../../src/model/Partition.ts"
-import { hall, inCluster, Room, run, script, textsOf } from "../fixture.ts"
+import { hall, inCluster, Room, run, type Script, script, textsOf } from "../fixture.ts"
 import { probe, reporting, startProcess, untaken } from "./fixture.ts"
 
 const texts = (name: string, count: number) => Arr.makeBy(count, (at) => `${name}${at}`)
@@ -145,9 +145,13 @@ inCluster("an error that cannot be printed is retried like any other", function*
 }, { services: reporting(odd.job) })
 
 const mailed = probe(() => Effect.sleep("100 millis"), { concurrency: 2 })
-const askToMail = (name: string) => Room.send({ ...hall, name }).Run(script(() => mailed.job.enqueue(name)))
+type Mail = typeof mailed.job
+const askToMail = (name: string, job: Mail) => Room.send({ ...hall, name }).Run(script(() => job.enqueue(name)))
 const fromEach = (name: string, count: number) =>
-  run(() => Effect.forEach(texts(name, count), askToMail, { discard: true }), { ...hall, name })
+  run(() => Effect.forEach(texts(name, count), (name) => askToMail(name, mailed.job), { discard: true }), {
+    ...hall,
+    name,
+  })
 
 inCluster("the jobs of a small fan-out, and those of a single actor, pass those of a large one", function* () {
   yield* Effect.andThen(fromEach("large", 200), Effect.sleep("1 second"))
@@ -157,6 +161,62 @@ inCluster("the jobs of a small fan-out, and those of a single actor, pass those 
   yield* Effect.sleep("12 seconds")
   expect(ends(mailed.events)).toBe(206)
 }, { services: reporting(mailed.job) })
+
+const afterTimer = (room: Room, next: Script) => room.timer("mail", { after: 100 }).Run(script(next))
+
+/** The ways from a message to its job. */
+const detours: Record<string, (room: Room, job: Mail) => ReturnType<Script>> = {
+  "a timer": (room, job) => afterTimer(room, () => job.enqueue(room.key.name)),
+  "two timers": (room, job) => afterTimer(room, (room) => afterTimer(room, () => job.enqueue(room.key.name))),
+  "a timer and a message": (room, job) => afterTimer(room, () => askToMail(`${room.key.name} too`, job)),
+  "the second run of a repeating timer": (room, job) =>
+    room.timer("mail", { every: 200 }).Run(script(function* (room) {
+      if ((yield* room.state).topic === "none") return yield* room.set({ topic: "second" })
+      yield* Effect.andThen(room.cancel("mail"), job.enqueue(room.key.name))
+    })),
+  "a delayed message": (room, job) => Room.send(room.key, { after: 100 }).Run(script(() => job.enqueue(room.key.name))),
+}
+
+/** Sends one message to each of many rooms. */
+const fanOut = (name: string, count: number, next: Script) =>
+  Effect.forEach(texts(name, count), (name) => Room.send({ ...hall, name }).Run(script(next)), { discard: true })
+
+for (const [way, detour] of Object.entries(detours)) {
+  const { events, job } = probe(() => Effect.sleep("100 millis"), { concurrency: 2 })
+  const start = (name: string, count: number) =>
+    run(() => fanOut(name, count, (room) => detour(room, job)), { ...hall, name })
+  inCluster(`other jobs pass those of a large fan-out that come by way of ${way}`, function* () {
+    yield* Effect.andThen(start("large", 200), Effect.sleep("1 second"))
+    yield* start("small", 3)
+    for (const name of texts("single", 3)) yield* run((room) => detour(room, job), { ...hall, name })
+    yield* Effect.sleep("2 seconds")
+    expect([ends(events, "small"), ends(events, "single")]).toEqual([3, 3])
+    yield* Effect.sleep("12 seconds")
+    expect(ends(events)).toBe(206)
+  }, { services: reporting(job) })
+}
+
+const direct = probe(() => Effect.sleep("100 millis"), { concurrency: 2 })
+inCluster("other jobs pass those of timers that one run has set by direct calls", function* () {
+  const setTimer = script((room) => afterTimer(room, () => direct.job.enqueue("large")))
+  yield* run(() => Effect.forEach(texts("large", 200), (name) => Room.local({ ...hall, name }).Run(setTimer)))
+  yield* Effect.sleep("1 second")
+  for (const name of texts("single", 5)) yield* direct.enqueue([name], {}, { ...hall, name })
+  yield* Effect.sleep("2 seconds")
+  expect(ends(direct.events, "single")).toBe(5)
+}, { services: reporting(direct.job) })
+
+for (const source of ["the actor that had it set", "another timer that was set with it"]) {
+  const { events, job } = probe(() => Effect.sleep("100 millis"), { concurrency: 2 })
+  const flood = () => fanOut("large", 400, () => job.enqueue("large"))
+  const remind = (room: Room) => room.timer("mail", { after: "1 second" }).Run(script(() => job.enqueue("user")))
+  inCluster(`the job of a timer does not wait for a fan-out from ${source}`, function* () {
+    yield* run(() => fanOut("user", 3, remind))
+    yield* run(source.startsWith("the actor") ? flood : () => fanOut("loud", 1, (room) => afterTimer(room, flood)))
+    yield* Effect.sleep("5 seconds")
+    expect(ends(events, "user")).toBe(3)
+  }, { services: reporting(job) })
+}
 
 const gathered = probe(() => Effect.sleep("100 millis"), { concurrency: 2 })
 inCluster("an actor whose jobs have begun at many others does not keep another waiting", function* () {
