@@ -12,7 +12,7 @@ import { noteWaiter, Waiting } from "./jobs/Waiting.ts"
 
 /**
  * A job that starts a workflow, and waits for its result. Some process must run the workflow's Layer. Up to 256 are under way
- * at once, apart from those that are suspended. Cancelling the job interrupts the workflow.
+ * at once, apart from those that are suspended. Cancelling or purging the job interrupts the workflow.
  */
 export const make = <
   const Name extends string,

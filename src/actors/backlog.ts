@@ -32,6 +32,6 @@ export const purge = (type: Type, before: Outbox, actor: string, { partition }: 
   const all = Iterable.flatMap(kinds, (kind) => Table.range(before, { prefix: [actor, kind], reverse: true }))
   const own = Iterable.filter(all, (entry) => type.isOwned(entry, partition) && !isDiscarded(entry))
   const entries = Array.from(Iterable.take(own, purgeEntries))
-  const outbox = entries.reduce((outbox, entry) => discard(outbox, entry, now), before)
+  const outbox = entries.reduce((outbox, entry) => discard(type, outbox, entry, now), before)
   return { outbox, purged: entries.length, hasMore: entries.length === purgeEntries }
 }

@@ -95,7 +95,8 @@ export const handlersOf = (type: Type, receivers: Receivers): Handlers<Procedure
     *_discard(state, { entry: key, timer }, call) {
       const entry = type.entryAt(state, key, call.partition)
       if (entry === undefined || isAnotherTimer(entry, timer, call)) return [state, false]
-      return [withSystem(state, { outbox: Lifecycle.discard(state.system.outbox, entry, yield* nowOf(call)) }), true]
+      const outbox = Lifecycle.discard(type, state.system.outbox, entry, yield* nowOf(call))
+      return [withSystem(state, { outbox }), true]
     },
     *_backlog(state, { actor }) {
       return [state, Backlog.sizeOf(state.system.outbox, actor)]

@@ -77,6 +77,8 @@ export const Progress = Schema.Struct({
   hasWaited: Schema.optionalKey(Schema.Literal(true)),
   /** Present if it was cancelled, but an attempt has yet to stop its work elsewhere. It is how the job then ends. */
   cancellation: Schema.optionalKey(Ending),
+  /** Present if an operator has discarded it meanwhile. Then it ends without a result. */
+  isDiscarded: Schema.optionalKey(Schema.Literal(true)),
   /** Present from a loss until an attempt has finished. */
   isLost: Schema.optionalKey(Schema.Literal(true)),
   /** Only a suspect has it: for how long its next attempt must have a process to itself. See `Trials.ts`. */

@@ -54,8 +54,14 @@ const readable = ({ fault: _, ...job }: Begun): Begun => job
 // ---------------------------------------------------------------------------------------------------------------------
 // Waiting.
 
-const makeStuck = (outbox: Outbox, job: Begun, fault: string, now: Now): Program<Outbox> =>
-  backOff(outbox, moved(job, { _tag: "Stuck" }, now), fault, now, limits.maxStuckMs)
+/** A discarded job does not wait for a version that can read it, since that may never come. */
+function* makeStuck(outbox: Outbox, job: Begun, fault: string, now: Now): Program<Outbox> {
+  if (!isDiscarded(job)) {
+    return yield* backOff(outbox, moved(job, { _tag: "Stuck" }, now), fault, now, limits.maxStuckMs)
+  }
+  yield* warn(job, `is deleted, but its workflow may still run, so use "synod workflows cancel": ${fault}`)
+  return Outbox.remove(outbox, job, now)
+}
 
 /** An entry whose run was stopped. A job's check has not ended, so claims must neither meet it nor count it as running. */
 export const afterStop = (entry: Outbox.Entry, now: Now): Outbox.Entry =>
@@ -65,7 +71,7 @@ const sendsResult = (type: Type, job: Job): boolean => job.isAwaited === true ||
 
 /** A result cannot be refused, so a job must not begin while its actor has no room for one. */
 export const lacksRoom = (type: Type, outbox: Outbox, job: Job, now: Now): boolean =>
-  !now.isReplayed && sendsResult(type, job) && hasTooManyResults(outbox, job)
+  !now.isReplayed && !isDiscarded(job) && sendsResult(type, job) && hasTooManyResults(outbox, job)
 
 export const holdBack = (outbox: Outbox, job: Begun, now: Now): Program<Outbox> =>
   makeStuck(outbox, job, "too many results of its actor's jobs wait; it runs once they are handled or discarded", now)
@@ -239,7 +245,7 @@ export function* settle(type: Type, outbox: Outbox, job: Begun, outcome: Outcome
 /** Takes a job out of its lane, and sends its result if the actor takes that. */
 export function* end(type: Type, before: Outbox, job: Job, ending: Ending | null, now: Now): Program<Outbox> {
   const outbox = Outbox.remove(before, job, now)
-  if (ending === null) return outbox
+  if (ending === null || isDiscarded(job)) return outbox
   if (sendsResult(type, job)) {
     const hops = Outbox.hopsAfter(now.nowMs - Outbox.joinedMsOf(job), job.hops, now)
     const result = now.isReplayed ? resultOf(job, ending) : chargeResult(outbox, resultOf({ ...job, hops }, ending))
@@ -315,15 +321,28 @@ export function* cancel(type: Type, outbox: Outbox, job: Job, ending: Ending, no
   return held === undefined ? yield* makeReady(type, outbox, marked, now) : Table.set(outbox, held)
 }
 
-/** Removes any entry without a trace. A job goes once its attempt has stopped. */
-export const discard = (outbox: Outbox, entry: Outbox.Entry, now: Now): Outbox => {
+/** Cancels the work of a job elsewhere, and drops its result. One purge takes many jobs, so it leaves their checks to other runs. */
+const discardWithWork = (outbox: Outbox, job: Begun, now: Now): Outbox => {
+  const cancellation = { ...failure("an operator has discarded the job", "Cancelled"), error: null }
+  const marked = changed(job, { cancellation, isDiscarded: true })
+  const ready = changed(readable(marked), { stage: { _tag: "Ready" }, sinceMs: now.dateMs })
+  return Table.set(outbox, stopping(marked, cancellation) ?? { ...ready, dueMs: now.nowMs })
+}
+
+/**
+ * Removes any entry without a trace. A job goes once its attempt has stopped, and so has its work elsewhere. A second discard does
+ * not wait for that work.
+ */
+export const discard = (type: Type, outbox: Outbox, entry: Outbox.Entry, now: Now): Outbox => {
+  const mustStopWork = !now.isReplayed && Outbox.isJob(entry) && !isDiscarded(entry)
+  if (mustStopWork && isBegun(entry) && mayWorkElsewhere(type, entry)) return discardWithWork(outbox, entry, now)
   const held = stopping(entry, null)
   return held === undefined ? Outbox.remove(outbox, entry, now) : Table.set(outbox, held)
 }
 
-/** Whether a job is gone as soon as its attempt has stopped. */
+/** Whether a job is gone as soon as its attempt and its work elsewhere have stopped. */
 export const isDiscarded = ({ progress }: Outbox.Entry): boolean =>
-  progress?.stage._tag === "Stopping" && progress.stage.ending === null
+  progress?.isDiscarded === true || (progress?.stage._tag === "Stopping" && progress.stage.ending === null)
 
 type Name = readonly [actor: string, job: string, name: string]
 

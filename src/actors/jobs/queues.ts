@@ -150,7 +150,7 @@ export const handlersOf = (type: Type): Handlers<Procedures, State, never> => ({
     const latestMs = mayBeNew ? Math.min(beforeMs - 1, oldMs ?? Infinity) : oldMs
     const selected = select(type, state, { ...filter, latestMs }, call)
     const entries = selected.filter((entry) => !isDiscarded(entry)).take(maxJobsPerCall).toArray()
-    const outbox = entries.reduce((outbox, entry) => discard(outbox, entry, now), state.system.outbox)
+    const outbox = entries.reduce((outbox, entry) => discard(type, outbox, entry, now), state.system.outbox)
     const hasMore = entries.length === maxJobsPerCall
     return [withSystem(state, { outbox }), { purged: entries.length, hasMore, beforeMs: beforeMs ?? now.dateMs }]
   },

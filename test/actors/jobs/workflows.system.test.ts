@@ -2,9 +2,12 @@
 import { expect } from "@effect/vitest"
 import { Array as Arr, Effect, Layer, Result, Schema } from "effect"
 import { DurableClock, Workflow } from "effect/workflow"
-import type { Actor } from "@synod/synod"
+import { type Actor, Job } from "@synod/synod"
 import { WorkflowEngine, WorkflowJob } from "@synod/synod/effect"
-import { hall, Inbox, inbox, inCluster, room, run, textsOf } from "../fixture.ts"
+import { keyOf } from "../../../src/actors/Outbox.ts"
+import * as All from "../../../src/services/stores/queue/all.ts"
+import { mencius } from "../../../src/variants/mod.ts"
+import { admin, entries, hall, Inbox, inbox, inCluster, room, run, textsOf } from "../fixture.ts"
 import { startProcess, untaken } from "./fixture.ts"
 
 const Nap = Workflow.make("Nap", {
@@ -115,3 +118,82 @@ inCluster(
   },
   programOf(Napping),
 )
+
+const discardAll = Effect.gen(function* () {
+  const { _discard } = yield* admin
+  for (const entry of yield* entries) yield* _discard({ entry: keyOf(entry) })
+})
+
+const purgeActor = Effect.gen(function* () {
+  const { _purge } = yield* admin
+  for (const { actor } of yield* entries) yield* _purge({ actor })
+})
+
+const purgeQueue = Effect.forEach(
+  ["running", "ready", "delayed"] as const,
+  (state) => All.purge({ queue: "job/Nap", state }),
+)
+
+const removals = { "messages discard": discardAll, "messages purge": purgeActor, "queues purge": purgeQueue }
+
+for (const [command, remove] of Object.entries(removals)) {
+  for (const state of ["runs", "waits"]) {
+    const id = `${command} ${state}`
+    inCluster(`${command} interrupts the workflow of a job that ${state}, and leaves no result`, function* () {
+      const { stop } = yield* startProcess("worker", apart.services[0])
+      yield* Effect.andThen(start([id], 20_000), Effect.sleep("1 second"))
+      if (state === "waits") yield* stop
+      yield* remove
+      if (state === "waits") yield* startProcess("next", apart.services[0])
+      yield* Effect.sleep("30 seconds")
+      expect([undone.includes(id), ended.includes(id)]).toEqual([true, false])
+      expect([yield* entries, yield* textsOf("ann")]).toEqual([[], []])
+    }, apart)
+  }
+}
+
+inCluster("a purge in several calls reaches the workflows of jobs that have given up their places", function* () {
+  const ids = Arr.makeBy(270, (at) => `many ${at}`)
+  yield* Effect.andThen(start(ids, 60_000), Effect.sleep("3 seconds"))
+  expect((yield* All.list({ state: "delayed" })).jobs).not.toEqual([])
+  const { _purge } = yield* admin
+  const [first] = yield* entries
+  yield* Effect.repeat(_purge({ actor: first!.actor }), { while: ({ hasMore }) => hasMore })
+  expect(yield* Effect.delay(entries, "15 seconds")).toEqual([])
+  expect(undone).toEqual(expect.arrayContaining(ids))
+}, programOf(Napping))
+
+/** Leaves a job whose workflow sleeps, and no worker. */
+const abandon = Effect.fnUntraced(function* (id: string, ms: number) {
+  yield* start([id], ms)
+  yield* Effect.delay((yield* startProcess("worker", apart.services[0])).stop, 1000)
+})
+
+inCluster("a purge drops the result of a workflow that has ended, and that of an earlier cancel", function* () {
+  yield* Effect.all([start(["over"], 2000), abandon("twice", 20_000)])
+  yield* Effect.delay(Effect.andThen(cancel("twice"), purgeActor), "3 seconds")
+  yield* Effect.andThen(startProcess("next", apart.services[0]), Effect.sleep("30 seconds"))
+  expect([ended.includes("over"), undone.includes("twice")]).toEqual([true, true])
+  expect([yield* entries, yield* textsOf("ann")]).toEqual([[], []])
+}, apart)
+
+inCluster("a purge counts a job once while that waits for a worker, and a further discard deletes it", function* () {
+  yield* abandon("unserved", 20_000)
+  yield* Effect.andThen(purgeActor, Effect.sleep("1 second"))
+  expect(yield* All.purge({ queue: "job/Nap", state: "ready" })).toMatchObject({ purged: 0 })
+  expect(yield* entries).toHaveLength(1)
+  yield* discardAll
+  expect(yield* entries).toEqual([])
+}, apart)
+
+inCluster("a purged job goes if its worker cannot read it", function* () {
+  yield* Effect.andThen(abandon("unreadable", 20_000), purgeActor)
+  yield* startProcess("other", room([Job.make("Nap", { payload: Schema.Int, run: () => Effect.void })]))
+  expect(yield* Effect.delay(entries, "2 seconds")).toEqual([])
+}, apart)
+
+inCluster("where old calls run again, a purge still deletes only the job", function* () {
+  yield* Effect.andThen(start(["replayed"], 8000), Effect.delay(purgeActor, "4 seconds"))
+  expect(yield* Effect.delay(entries, "12 seconds")).toEqual([])
+  expect(ended).toContain("replayed")
+}, { ...programOf(Napping), protocol: "mencius", protocols: [mencius] })
