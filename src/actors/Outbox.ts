@@ -81,7 +81,7 @@ export const Entry = Schema.Struct({
   wasTimer: Schema.optionalKey(Schema.Literal(true)),
   /** The actor whose call or timer has begun its chain. Default: its sender. */
   origin: Schema.optionalKey(Schema.String),
-  /** Names the timers that one chain has set at other actors. They pass it on to what they send, so their jobs take turns as one. */
+  /** Names the timers that one fan-out has set. They pass it on to what they send. It replaces the origin for turns, but not for room. */
   crowd: Schema.optionalKey(Schema.String),
   /** Present if it is charged to its accounts: see `Room.ts`. */
   tier: Schema.optionalKey(Schema.String),

@@ -184,12 +184,13 @@ export class Room {
   }
 
   /** The crowd of a new timer, if it has one. `type` is that of its actor. */
-  crowdOfTimer(type: string, timer: Outbox.Draft): Pick<Outbox.Draft, "crowd"> {
+  crowdOfTimer(type: string, timer: Outbox.Draft, todayMs: number): Pick<Outbox.Draft, "crowd"> {
     const { handled } = this
     const origin = handled === undefined ? Outbox.originOf(type, timer) : Outbox.originOf(handled.type, handled.entry)
     const isOwn = origin === Outbox.originOf(type, { actor: timer.actor })
-    // It has a name of its own, or a timer would wait for the fan-outs of that actor for as long as it repeats.
-    return { ...!isOwn && { crowd: `timers from ${origin}` }, ...this.inheritedCrowd(timer) }
+    // A timer may repeat for years, and must not wait for all later fan-outs of its origin. So the name includes the time.
+    const crowd = `${origin} at ${Math.floor(todayMs / limits.crowdSpanMs)}`
+    return { ...!isOwn && { crowd }, ...this.inheritedCrowd(timer) }
   }
 
   /** A run that fans out leaves its crowd, or the others in that would wait for it. Its own jobs are no fan-out. */

@@ -309,7 +309,9 @@ export class Turn implements Running {
       this.create()
       const dates = this.delayed(datesOf("a timer", timing, todayMs), todayMs)
       const timer: Outbox.Entry = { ...draft, kind: "timer", lane: name, number: 0, dueMs: null, ...dates }
-      const crowd = isReplayed(this.info) ? {} : this.room.crowdOfTimer(this.address.name, this.withOrigin(timer))
+      const crowd = isReplayed(this.info)
+        ? {}
+        : this.room.crowdOfTimer(this.address.name, this.withOrigin(timer), todayMs)
       this.setOutbox(Table.set(this.outbox, { ...timer, ...crowd }))
       this.mark(Deletions.timers, name, true)
     })

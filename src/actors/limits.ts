@@ -100,3 +100,6 @@ export const sampledKeys = 16
 
 /** So many messages and timers of one run stay in its crowd. The rest are a fan-out of its own. */
 export const maxSentInCrowd = 16
+
+/** The timers that the chains of one actor set within the same span of this length are one crowd. */
+export const crowdSpanMs = 10_000

@@ -38,9 +38,9 @@ const ownersIn = (type: string) => {
   }
 }
 
-const callOf = ({ fault, kind, origin, procedure, service }: Outbox.Entry): DueCall | undefined =>
+const callOf = ({ crowd, fault, kind, origin, procedure, service }: Outbox.Entry): DueCall | undefined =>
   kind === "message" || kind === "timer"
-    ? { service, procedure, origin, allowance: fault?.allowance, isRetry: fault?.wasStopped === true }
+    ? { service, procedure, origin: crowd ?? origin, allowance: fault?.allowance, isRetry: fault?.wasStopped === true }
     : undefined
 
 interface Handlers {

@@ -1,18 +1,20 @@
 /** A fan-out gives each of its actors a lane. Other actors still must not wait for a round of all those. */
 import { expect } from "@effect/vitest"
-import { Duration, Effect, Schema } from "effect"
+import { Clock, Duration, Effect, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { Actor, Job, ReadOnly } from "@synod/synod"
 import { busyFor } from "@synod/synod/testing"
 import { inCluster } from "./fixture.ts"
 
-const Way = Schema.Literals(["a relay", "timers", "jobs"])
+const Way = Schema.Literals(["a relay", "timers", "staggered timers", "jobs"])
 const Plan = { way: Way, ms: Schema.Int }
 
 const Member = Actor.make("Member", {
   key: Schema.String,
   rpcs: RpcGroup.make(
     Rpc.make("Flood", { payload: { ...Plan, count: Schema.Int } }),
+    Rpc.make("Invite", { payload: { to: Schema.String, at: Schema.Finite } }),
+    Rpc.make("Remind", { payload: { at: Schema.Finite } }),
     Rpc.make("Step", { payload: Plan }),
     Rpc.make("Work", { payload: Schema.Int }),
     Rpc.make("Done", { success: Schema.Int }).annotate(ReadOnly, true),
@@ -23,6 +25,9 @@ const Fetch = Job.make("Fetch", { payload: Schema.Int, run: () => Effect.void })
 
 const work = (ms: number, self: Actor.Self<typeof Member, number>) =>
   Effect.asVoid(self.update((done) => (busyFor(ms), done + 1)))
+
+/** Too few are due together to make a crowd by their time. */
+const staggerOf = (key: string): number => 10 + 10 * (Number(key) || 0)
 
 const member = Actor.implement(Member, {
   state: Schema.Int,
@@ -36,8 +41,11 @@ const member = Actor.implement(Member, {
     *Step({ ms, way }, self) {
       if (way === "a relay") yield* Member.send(self.key).Work(ms)
       else if (way === "timers") yield* self.timer("work", { after: 10 }).Work(ms)
+      else if (way === "staggered timers") yield* self.timer("work", { after: staggerOf(self.key) }).Work(2 * ms)
       else yield* Fetch.enqueue(ms)
     },
+    Invite: ({ at, to }) => Member.send(to).Remind({ at }),
+    Remind: ({ at }, self) => self.timer("work", { at }).Work(10),
     Work: work,
     Done: (_, self) => self.state,
   },
@@ -66,3 +74,17 @@ for (const [count, ms] of [[600, 10], [80, 100]] as const) {
     expect(Duration.toMillis(took)).toBeLessThan(500)
   }, { services: [member] })
 }
+
+inCluster("timers that one actor has had set over a long time are no crowd, and pass one", function* () {
+  const at = yield* Member.client
+  const floodMs = (yield* Clock.currentTimeMillis) + 110_000
+  const users = Array.from({ length: 24 }, (_, number) => `user ${number}`)
+  const flood = at("bad").Flood({ count: 1500, ms: 10, way: "timers" })
+  yield* Effect.all([flood, Effect.sleep("30 seconds"), Effect.forEach(users, (user) => at(user).Work(10))])
+  for (const [number, to] of users.entries()) {
+    yield* Effect.delay(at("team").Invite({ to, at: floodMs + 1000 + 150 * number }), "3 seconds")
+  }
+  yield* Effect.sleep(floodMs - (yield* Clock.currentTimeMillis))
+  yield* Effect.andThen(flood, Effect.sleep("6 seconds"))
+  expect(new Set(yield* Effect.forEach(users, (user) => at(user).Done()))).toEqual(new Set([2]))
+}, { services: [member] })

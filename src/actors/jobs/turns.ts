@@ -3,7 +3,7 @@
  * first. So the backlog of one actor makes another wait only until some attempt ends.
  *
  * One call may also make thousands of actors enqueue a job each. So after a job whose chain has begun at another actor, the
- * origins of chains have a turn, in a round of their own. The timers that one chain has set count as one origin there.
+ * origins of chains have a turn, in a round of their own. The timers that one fan-out has set count as one origin there.
  *
  * Nothing here takes a lock, so a transaction holds up only the jobs that it has touched.
  *
