@@ -55,3 +55,14 @@ inCluster("a stopped message keeps its short time when a split moves its receive
   const waits = yield* Effect.replicateEffect(Effect.delay(Effect.timed(spinner(third).Ping()), "100 millis"), 300)
   expect(Math.max(...waits.map(([took]) => Duration.toMillis(took)))).toBeLessThan(200)
 }, { services: [spinners], timeLimits: true })
+
+inCluster("an endless actor that a split has moved is soon on probation again", function* () {
+  const spinner = yield* Spinner.client
+  const spin = Effect.andThen(Effect.exit(spinner(fourth).Spin()), Effect.sleep("1 second"))
+  yield* Effect.andThen(spin, split)
+  yield* Effect.forkChild(Effect.forever(spin))
+  const ping = Effect.timed(spinner(third).Ping())
+  yield* Effect.sleep("5 seconds")
+  const waits = yield* Effect.replicateEffect(Effect.delay(ping, "100 millis"), 200)
+  expect(Math.max(...waits.map(([took]) => Duration.toMillis(took)))).toBeLessThan(200)
+}, { services: [spinners], timeLimits: true })
