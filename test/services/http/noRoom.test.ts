@@ -48,6 +48,14 @@ it.live("a client takes a refusal whose code it does not know for one of no part
     expect(error).toMatchObject({ _tag: "Unavailable", problem: "the outbox is full", code: "Refused" })
   }).pipe(Effect.provide(refusedWith("OfNextYear"))))
 
+it.live("HTTP answers 503 if a handler was stopped early because of others", () =>
+  Effect.gen(function* () {
+    const handle = yield* make({ readyMade: [], own: [Theatre] })
+    const response = yield* Effect.promise(() => handle(requestOf("POST /v1/services/Theatre/Book", ada)))
+    expect(response.status).toBe(503)
+    expect(yield* Effect.promise(() => response.json())).toMatchObject({ error: { code: "NoTime" } })
+  }).pipe(Effect.scoped, Effect.provide(refusedWith("NoTime"))))
+
 it.live("HTTP answers 429 with Retry-After and the code, as its description says", () =>
   Effect.gen(function* () {
     const handle = yield* make({ readyMade: [], own: [Theatre] })

@@ -42,6 +42,11 @@ it.effect.each(
     ["runs that change the leader", { ...many, kind: "slow", runMs: 1000, way: "messages", count: 20 }, 3],
     ["an endless read", { ...many, kind: "endless", way: "reads", count: 1 }, 3],
     ["a full backlog", { kind: "full backlog", length: 1_200_000, isDueToday: true }, 1],
+    ["a costly live query", { kind: "costly live query", runMs: 150, writes: true }, 1],
+    ["many jobs", { kind: "many jobs", count: 120, sleepMs: 500 }, 1],
+    ["a job with a huge result", { kind: "huge result", of: "job", length: 2e6 }, 1],
+    ["a read with a huge answer", { kind: "huge result", of: "read", length: 2e7 }, 1],
+    ["a crashing worker", { kind: "crashing worker" }, 3],
     ["a huge deletion", { kind: "huge deletion", rows: 2000 }, 1],
   ] as const,
 )("healthy work keeps its bound beside %s", ([, neighbour, nodes]) =>
