@@ -29,3 +29,16 @@ for (const [program, service] of Object.entries({ "the same program": vans(true)
     }
   })
 }
+
+scenario("synod queues shows the jobs that have waited in a backup of 64d52d36", function* () {
+  const nodes = yield* Effect.forEach([0, 1], (partition) => restore("test/released/fleet", partition, [vans(false)]))
+  expect((yield* resume(nodes)).code).toBe(0)
+  const lists = Effect.forEach(
+    nodes,
+    ({ flags }, partition) =>
+      succeed("queues", "list", "--queue", "job/Report", "--partition", `${partition}`, ...flags),
+  )
+  // A job names its actor only once a worker has taken it over from the queue.
+  const listed = yield* until(lists, (texts) => depots.every((depot) => texts.join().includes(depot)))
+  expect(listed.join()).toContain("no radio")
+})
