@@ -136,7 +136,7 @@ spec:
             - { name: SYNOD_LOG, value: json }
             # The heap in MiB: three quarters of the memory below. The image for Node sets its own.
             - name: DENO_V8_FLAGS
-              value: --max-semi-space-size=16,--heap-growing-percent=50,--no-turboshaft-loop-unrolling,--always-osr-from-maglev,--max-old-space-size=3072
+              value: --max-semi-space-size=16,--heap-growing-percent=50,--no-incremental-marking-task,--no-turboshaft-loop-unrolling,--always-osr-from-maglev,--max-old-space-size=3072
           resources:
             # No limit on the processor: a throttled leader misses its heartbeats.
             requests: { cpu: "1", memory: 4Gi }

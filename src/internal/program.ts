@@ -72,7 +72,10 @@ export const startWarnings = (): ReadonlyArray<string> =>
 /** Under load, the young heap would grow to twice this size, and the old one to four times its live data. */
 export const heapFlags: ReadonlyArray<string> = ["--max-semi-space-size=16", "--heap-growing-percent=50"]
 
-const v8Flags = [...heapFlags, ...keepLoopsStoppable].join()
+/** V8 marks the heap in short tasks. Deno runs them all in a row, which stops a node for most of a collection. */
+const markInSteps = "--no-incremental-marking-task"
+
+const v8Flags = [...heapFlags, markInSteps, ...keepLoopsStoppable].join()
 
 /** What goes before the arguments of a node's process. Node takes these flags from no variable. */
 export const nodeFlags = (): ReadonlyArray<string> => process.versions.deno === undefined ? heapFlags : []
