@@ -8,15 +8,16 @@ import { Buffer } from "node:buffer"
 import * as fs from "node:fs"
 import { rm } from "node:fs/promises"
 import { crc32 } from "node:zlib"
-import { Effect, Result } from "effect"
+import { Effect } from "effect"
 import { makeDirectory, sync } from "../../internal/durable.ts"
 import type { Source } from "../../model/Text.ts"
 import { Damage, Missing } from "../sqlite/failures.ts"
 import { clearRows, isCheckpoint, namesIn, ownerOnly, syncNames, withFile, writeWhole } from "../sqlite/files.ts"
-import { Connection, loadBinding } from "./binding.ts"
+import { Connection, loadBinding, preloadBinding } from "./binding.ts"
 import { checkFiles } from "./checkFiles.ts"
 import { collectSooner } from "./collecting.ts"
 import { type Database, type Engine, type File, isOfDisk, type Reader, type Staging } from "./Engine.ts"
+import { immutable, WriteBack } from "./WriteBack.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Texts that leave the heap for a while. They are in files without a name, and a file goes once all its texts are garbage.
@@ -79,9 +80,6 @@ class ScratchFiles {
 // ---------------------------------------------------------------------------------------------------------------------
 // The engine.
 
-/** Files that RocksDB never changes. */
-const immutable = /\.(sst|blob)$/
-
 /** The files that make a checkpoint. No other name is sent, or taken from another node. */
 const needed = /^(CURRENT|(MANIFEST|OPTIONS)-\d{1,20}|\d{1,20}\.(sst|blob))$/
 
@@ -138,7 +136,7 @@ export class RocksEngine implements Engine {
 
   /** After a failure, `open` tries again, and says why. */
   preload(): void {
-    Result.try(loadBinding)
+    Effect.runFork(Effect.ignore(preloadBinding))
   }
 
   open(checkpoint: string | undefined): Database {
@@ -150,6 +148,7 @@ export class RocksEngine implements Engine {
       if (from !== undefined) this.copy(from, path)
       return checkpoint === undefined ? new Connection(path, false) : connectTo(checkpoint, path, false)
     })
+    const writeBack = new WriteBack({ directory: path, isCompacting: () => db.isCompacting, onFailure: this.explain })
     return {
       ...this.readerOf(db, () => db.destroy()),
       getMany: (keys) => this.attempt(() => db.getMany(keys)),
@@ -158,10 +157,10 @@ export class RocksEngine implements Engine {
       checkpoint: (name) =>
         this.await(async () => {
           db.set(seal, name)
-          await db.checkpoint(this.pathOf(name))
+          await writeBack.during(db.checkpoint(this.pathOf(name)))
           syncNames(this.directory)
         }),
-      compact: (interval) => this.await(() => db.compact(interval)),
+      compact: (interval) => this.await(() => writeBack.during(db.compact(interval))),
     }
   }
 

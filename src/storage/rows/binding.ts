@@ -13,7 +13,7 @@ import { Buffer } from "node:buffer"
 import { readFileSync } from "node:fs"
 import { createRequire } from "node:module"
 import type * as Rocks from "@harperfast/rocksdb-js"
-import { Result } from "effect"
+import { type Cause, Effect, Result } from "effect"
 import { invariant } from "../../internal/invariant.ts"
 import { once } from "../../internal/memoize.ts"
 import { decodeUtf8 } from "../../internal/utf8.ts"
@@ -21,14 +21,31 @@ import type { Interval, Pair } from "../../model/RowStore.ts"
 import { fileLimitIn, filesOfStore, limitsFile } from "../limits.ts"
 import { whyNotLoaded } from "./platform.ts"
 
+const name = "@harperfast/rocksdb-js"
+
 export const loadBinding: () => typeof Rocks = once(() => {
   try {
-    const rocks: typeof Rocks = createRequire(import.meta.url)("@harperfast/rocksdb-js")
+    const rocks: typeof Rocks = createRequire(import.meta.url)(name)
     rocks.RocksDatabase.config({ occValidation: "serial" })
     return rocks
   } catch (cause) {
-    throw new Error(`@harperfast/rocksdb-js cannot be loaded: ${whyNotLoaded(cause)}`, { cause })
+    throw new Error(`${name} cannot be loaded: ${whyNotLoaded(cause)}`, { cause })
   }
+})
+
+/** These imports of the binding take most of the time that it needs to load. */
+const slowImports = ["node:child_process", "node:crypto", "msgpackr"]
+
+const loadImport = (specifier: string): unknown =>
+  createRequire(createRequire(import.meta.url).resolve(name))(specifier)
+
+/** Loads the binding in steps, with other work in between. All at once, that would stop a node for 50 ms. */
+export const preloadBinding: Effect.Effect<void, Cause.UnknownError> = Effect.gen(function* () {
+  for (const specifier of slowImports) {
+    yield* Effect.try(() => loadImport(specifier))
+    yield* Effect.sleep("20 millis")
+  }
+  yield* Effect.try(loadBinding)
 })
 
 /** Returns where the key ends. For short keys, a loop is faster than `Buffer.write`. */
@@ -100,6 +117,13 @@ export class Connection {
     this.Iterator = iteratorClassOf(this.db)
     this.native.setIteratorState(Buffer.from(this.lengths.buffer))
     this.reserve(2 ** 14)
+  }
+
+  /** Whether a compaction is running or due. */
+  get isCompacting(): boolean {
+    const { db } = this
+    const counts = ["rocksdb.num-running-compactions", "rocksdb.compaction-pending"]
+    return db.isOpen() && counts.some((property) => db.getDBIntProperty(property) !== 0)
   }
 
   /** Makes room for pairs of this length. Pages that no pair has reached take no memory. It must not run under a time limit. */

@@ -2,13 +2,13 @@
 import { Buffer } from "node:buffer"
 import { readdirSync, readFileSync } from "node:fs"
 import { describe, expect, it } from "@effect/vitest"
-import { Effect, Option, Result } from "effect"
+import { Effect, Exit, Option, Result } from "effect"
 import { graceMs, within } from "../../../src/internal/time/timeLimit.ts"
 import { type RowStore, under } from "../../../src/model/RowStore.ts"
 import { maxConnections } from "../../../src/replicated/server/limits.ts"
 import { reservedFiles } from "../../../src/serve/limits.ts"
 import { fileLimitIn, filesOfStore, limitsFile } from "../../../src/storage/limits.ts"
-import { Connection, loadBinding } from "../../../src/storage/rows/binding.ts"
+import { Connection, loadBinding, preloadBinding } from "../../../src/storage/rows/binding.ts"
 import { RocksEngine } from "../../../src/storage/rows/RocksEngine.ts"
 import { Stores } from "../../../src/storage/rows/Store.ts"
 import { temporaryDirectory } from "../sqlite/fixture.ts"
@@ -88,6 +88,16 @@ describe("rocksdb-js still has", () => {
     expect(() => [iterator.return(), iterator.return()]).not.toThrow()
   })
 })
+
+it.live("the binding can be loaded in steps, since it still has the imports that those name", () =>
+  Effect.map(Effect.exit(preloadBinding), (exit) => expect(exit).toEqual(Exit.void)))
+
+it.live("RocksDB still says whether it compacts, and a closed database does not", () =>
+  Effect.map(opened((path) => new Connection(path, false)), (db) => {
+    expect(db.isCompacting).toBe(false)
+    db.close()
+    expect(db.isCompacting).toBe(false)
+  }))
 
 describe("A time limit", () => {
   const limitMs = 1 - graceMs

@@ -155,7 +155,7 @@ export class RowKeeper {
   }
 
   /**
-   * Loading the engine stops a node for about 50 ms, and all nodes reach `heapLength` at the same slot. So each loads it earlier, at
+   * Loading the engine takes about 50 ms, and all nodes reach `heapLength` at the same slot. So each loads it earlier, at
    * a length of its own, while the others make up the majority.
    */
   private preloadIfNear(): void {
