@@ -1,5 +1,5 @@
 import { expect } from "@effect/vitest"
-import { Effect, Schema } from "effect"
+import { Clock, Effect, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { vi } from "vitest"
 import { ReplicatedService, Table } from "@synod/synod"
@@ -109,5 +109,59 @@ world(
       const calls = install.mock.calls.map(([{ entries }]) => entries)
       expect(calls.reduce((sum, count) => sum + count)).toBe(40)
       expect(Math.max(...calls)).toBeLessThanOrEqual(10)
+    }),
+)
+
+world(
+  "short rows move to the disk by their number, since each of them costs the garbage collector time",
+  (log) =>
+    Effect.gen(function* () {
+      const stores = new Stores(new MemoryEngine(Effect.void))
+      using open = vi.spyOn(stores, "open")
+      // Their texts take 30 characters each.
+      const rows = { stores, heapLength: 5000 * 400 }
+      const client = yield* scriptedOn(log, { services: [Pile], rows, compactAfterLength: 1000 })
+      yield* client.call(yield* client.open, 0, "Pile.Remove", { from: 0, count: 1 })
+      yield* Effect.sleep("1 second")
+      expect(open).toHaveBeenCalled()
+    }),
+)
+
+const Steps = Table.schema(Schema.Struct({ from: Schema.Int, atMs: Schema.Finite }), { key: "from", due: "atMs" })
+const Shredder = ReplicatedService.make("Shredder", {
+  rpcs: RpcGroup.make(Rpc.make("Begin")),
+  state: Schema.Struct({ numbers: Numbers, steps: Steps }),
+  initial: { numbers: Table.fromIterable(Numbers, Array(5000).keys()), steps: Table.empty(Steps) },
+  handlers: {
+    *Begin(state) {
+      const atMs = (yield* Clock.currentTimeMillis) + 200
+      const steps = Array.from({ length: 50 }, (_, at) => ({ from: 100 * at, atMs }))
+      return [{ ...state, steps: Table.fromIterable(Steps, steps) }, undefined]
+    },
+  },
+  onDue: {
+    *steps({ numbers, steps }, { from }) {
+      const gone = Array.from({ length: 100 }, (_, at) => from + at)
+      return [{ numbers: Table.removeMany(numbers, gone), steps: Table.remove(steps, from) }]
+    },
+  },
+})
+
+world(
+  "calls have the log to themselves for a while after due rows have removed many rows from the disk",
+  (log) =>
+    Effect.gen(function* () {
+      const rows = { stores: new Stores(new MemoryEngine(Effect.void)), heapLength: 100_000 }
+      const client = yield* scriptedOn(log, { services: [Shredder, Pile], rows, compactAfterLength: 1000 })
+      const session = yield* client.open
+      using install = vi.spyOn(StateMachine.prototype, "install")
+      yield* client.call(session, 1, "Shredder.Begin", null)
+      for (let n = 2; n < 500; n++) {
+        yield* Effect.delay(client.call(session, n, "Pile.Remove", { from: 0, count: 1 }), 1)
+      }
+      const slices = install.mock.calls.map(([writeSet]) => writeSet).filter(({ dueRows }) => dueRows > 0)
+      const pausesMs = slices.slice(1).map(({ head }, at) => head.nowMs - slices[at]!.head.nowMs)
+      expect(slices.reduce((sum, { dueRows }) => sum + dueRows, 0)).toBe(50)
+      expect(Math.min(...pausesMs)).toBeGreaterThanOrEqual(20)
     }),
 )

@@ -140,7 +140,8 @@ const lengthOfRow = (row: Row): number => {
 const lengthOf = ({ contents, size }: Rows): number => {
   let [length, count] = [0, 0]
   contents.sample(32, (_, row) => {
-    if (row !== undefined && rowsWithin(row.stored) <= maxInnerRows) length += lengthOfRow(row) + overhead
+    const mayMove = row !== undefined && rowsWithin(row.stored) <= maxInnerRows
+    if (mayMove) length += Math.max(lengthOfRow(row) + overhead, minLength)
     count++
   })
   return count === 0 ? 0 : size * length / count
@@ -148,6 +149,9 @@ const lengthOf = ({ contents, size }: Rows): number => {
 
 /** What a row takes in the heap besides its text, roughly. */
 const overhead = 128
+
+/** The least that a row counts for. A collection of garbage takes time for each row, however short. */
+const minLength = 512
 
 /** The largest tables in the heap, until the others have at most this length together. Tiny ones would gain nothing. */
 export const tooLarge = (records: ReadonlyMap<string, ServiceRecord>, maxLength: number): ReadonlyArray<Placed> => {

@@ -65,7 +65,7 @@ export type CallKind = "ordinary" | "bulk"
 /** More calls of a kind are expected for this long after one. */
 const callersMs = 1000
 
-/** The longest that a class gives way to others after a slow run. */
+/** The longest that a class gives way to others. */
 const maxGivingWayMs = 50
 
 /** If a turn has not been used after this long, the next one begins. Its holder may be waiting for the log. */
@@ -289,9 +289,13 @@ export class Turns {
     this.triedMs = this.nowMs()
   }
 
-  /** A class has had a slow run that nobody foresaw. Its next run may be another, so all other work goes first. */
-  giveWay(name: Class): void {
-    this.accounts[name].givesWayUntilMs = this.nowMs() + Math.min(this.slow.ms, maxGivingWayMs)
+  /**
+   * Rests a class, and lets all other work go first for this long. The default is for a slow run that nobody foresaw, since the next
+   * run may be another.
+   */
+  giveWay(name: Class, forMs: number = this.slow.ms): void {
+    const account = this.accounts[name]
+    account.givesWayUntilMs = Math.max(account.givesWayUntilMs, this.nowMs() + Math.min(forMs, maxGivingWayMs))
     this.rest(name)
   }
 

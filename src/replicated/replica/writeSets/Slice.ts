@@ -58,6 +58,9 @@ const slowLength = 2 ** 19
 /** A follower must read each row that a run removes from the disk. That costs about as much as this many characters of the log. */
 const removalLength = 512
 
+/** The nodes do that work only after the batch. So a full slice of due rows gives way to others for twice as long as it takes. */
+const givingWayMsPerRemoval = 2 * slowMs * removalLength / slowLength
+
 /** The slices of calls and of due rows together. */
 const wholeBatchMs = 2 * batchSliceMs
 
@@ -85,6 +88,8 @@ export class Slice implements Pace {
   private running: Timed | undefined
   hadSlowRun = false
   private resumed = 0
+  /** About how many rows its runs have removed from the disk. */
+  private removals = 0
   /** Whether the locks of a slow run have become free, and the names of those that have given way. */
   private hasWokenSlowRun = false
   private readonly gaveWay: Array<string> = []
@@ -262,7 +267,7 @@ export class Slice implements Pace {
     if (this.draft.requests.length > 0) turns.used("calls", calls)
     for (const kind of this.called) turns.noteCall(kind)
     if (this.rows.size > 0 || due >= batchSliceMs / 2) turns.used("due", due)
-    if (this.isFullOfRows) turns.rest("due")
+    if (this.isFullOfRows) turns.giveWay("due", this.removals * givingWayMsPerRemoval)
     agendas.settle(this.cut)
   }
 
@@ -357,6 +362,7 @@ export class Slice implements Pace {
     if (limitMs === Infinity) return 0
     const isWeighed = spentMs < slowMs && (weighsAll || spentMs >= lightMs)
     const removals = prefetcher === undefined ? 0 : evaluator.countRemovals()
+    this.removals += removals
     const length = evaluator.answerLength + (isWeighed ? evaluator.weighChanges() : 0) + removals * removalLength
     const ms = slowMs * length / slowLength
     return ms < lightMs ? 0 : Math.min(ms, slowMs, limitMs)
