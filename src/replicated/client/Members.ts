@@ -13,26 +13,28 @@ import {
   type Roster,
 } from "../../model/Reconfiguration.ts"
 import type { SchemaCodec } from "../../runtime/SchemaCodec.ts"
+import type { OfMembers } from "../wire/control.ts"
+import { wrap } from "../wire/envelopes.ts"
 import * as Wire from "../wire/members.ts"
 import { type QueryError, Rejected, Unavailable } from "./errors.ts"
 import { ReplicatedClient } from "./ReplicatedClient.ts"
-
-const { service } = Wire
 
 /** Nodes without views take these queries for those of an unknown service. */
 const explain = (error: QueryError): QueryError =>
   error._tag === "Rejected" && error.code === "NoService"
     ? new Rejected({
-      service,
+      service: error.service,
       procedure: error.procedure,
       code: "NoService",
       problem: "a node runs a version whose members are fixed: upgrade all nodes",
     })
     : error
 
-const ask = Effect.fnUntraced(function* <A>(procedure: Wire.Procedure, payload: Schema.Json, success: SchemaCodec<A>) {
+const ask = Effect.fnUntraced(function* <A>(request: OfMembers, success: SchemaCodec<A>) {
   const client = yield* ReplicatedClient
-  const { exit } = yield* Effect.mapError(client.query({ service, procedure, payload }, "linearizable"), explain)
+  const envelope = wrap(request)
+  const { procedure, service } = envelope
+  const { exit } = yield* Effect.mapError(client.query(envelope, "linearizable"), explain)
   const read = <B>({ decode }: SchemaCodec<B>, json: Schema.Json) =>
     Effect.mapError(
       decode(json),
@@ -43,8 +45,8 @@ const ask = Effect.fnUntraced(function* <A>(procedure: Wire.Procedure, payload: 
 })
 
 /** The roster of the node that the client happens to talk to. With `needsMajority`, of one that finds a majority. */
-const rosterOf = (payload: { readonly needsMajority: true } | null) =>
-  Effect.catchTag(ask("List", payload, Wire.roster), "ChangeRefused", Effect.die)
+const rosterOf = ({ needsMajority = false } = {}) =>
+  Effect.catchTag(ask({ _tag: "ListMembers", needsMajority }, Wire.roster), "ChangeRefused", Effect.die)
 
 /** Returns once it is clear that no other node of the client knows a leader. */
 const noOtherLeader = Effect.fnUntraced(function* ({ seenBy }: Roster) {
@@ -58,7 +60,7 @@ const noOtherLeader = Effect.fnUntraced(function* ({ seenBy }: Roster) {
  * one, the answer comes from such a node, and not from one that is cut off.
  */
 export const list: Effect.Effect<Roster, QueryError, ReplicatedClient> = Effect.flatMap(
-  rosterOf(null),
+  rosterOf(),
   (first) =>
     missingMajority(first) === undefined ? Effect.succeed(first) : Effect.raceFirst(
       Effect.catchTag(rosterOf({ needsMajority: true }), "Unavailable", () => Effect.succeed(first)),
@@ -76,7 +78,7 @@ const slowStep = "1 second"
 const step = Effect.fnUntraced(
   function* (change: Change, isFirst: boolean, onStall: (progress: Progress) => Effect.Effect<unknown>) {
     let missing: string | undefined
-    const diagnose = Effect.flatMap(rosterOf(null), (roster) => {
+    const diagnose = Effect.flatMap(rosterOf(), (roster) => {
       const why = missingMajority(roster)
       missing = why && `${quorumOf(roster)}: ${why}`
       const note = `waiting for a ${missing}`
@@ -85,7 +87,7 @@ const step = Effect.fnUntraced(
     // A failed diagnosis changes nothing: the step reports its own error.
     yield* Effect.forkScoped(Effect.forever(Effect.delay(Effect.ignore(diagnose), slowStep)))
     return yield* Effect.catchTag(
-      ask("Advance", Wire.change.encode(change), Wire.progress),
+      ask({ _tag: "ChangeMembers", change }, Wire.progress),
       "Unavailable",
       ({ mayTakeEffect = !isFirst, problem }) =>
         new Unavailable({

@@ -4,6 +4,7 @@
  * @module
  */
 import { Effect, Schema } from "effect"
+import { tagOf, wrap } from "../wire/envelopes.ts"
 import type { Exit } from "../wire/messages.ts"
 import * as Wire from "../wire/rows.ts"
 import { procedures, RowsRefused } from "../wire/rows.ts"
@@ -30,9 +31,9 @@ const tooOld = "the leader is too old to show or change rows: upgrade every node
 
 const explained = <E extends CallError>(error: E): E | RowsRefused => {
   if (error._tag !== "Rejected" || error.reason === "KeyReused") return error
-  const { code, problem, service } = error
+  const { code, problem } = error
   if (code === "Unsupported") return new RowsRefused({ reason: "Unsupported", problem })
-  const isOld = code === "NoProcedure" || (code === "NoService" && service === Wire.directoryService)
+  const isOld = code === "NoProcedure" || (code === "NoService" && tagOf(error) === "ListServices")
   return new RowsRefused(isOld ? { reason: "Unsupported", problem: tooOld } : { reason: "Invalid", problem })
 }
 
@@ -57,6 +58,9 @@ const answerOf = <A, E extends CallError>(
       new RowsRefused({ reason: "Conflict", problem: `the code of the service has failed: ${exit.defect}` }),
     )
   })
+
+export const directoryAt = (client: Client): Read<Wire.Directory> =>
+  answerOf(Wire.Directory, Effect.map(client.query(wrap({ _tag: "ListServices" }), "linearizable"), ({ exit }) => exit))
 
 export const query = <Payload extends Schema.Json, A>(
   client: Client,

@@ -29,7 +29,7 @@ import { NodeId } from "../../model/NodeId.ts"
 import { inFlatMemory } from "../../runtime/AsyncContext.ts"
 import type { ReplicaService } from "../wire/Connection.ts"
 import type * as messages from "../wire/messages.ts"
-import * as Transactions from "../wire/transactions.ts"
+import { isOfTransactions } from "../wire/envelopes.ts"
 import { type Lane, Lanes, PendingCall, PendingQuery, type Procedure, Sessions } from "./calls.ts"
 import { ClusterGuard } from "./ClusterGuard.ts"
 import { Discovery, probe, probeAll, type Prober, type TransportTo } from "./Discovery.ts"
@@ -245,10 +245,11 @@ const lanesTo = ({ any, leader }: Nodes, deadlines: Deadlines<Expiring>, after: 
   // A worker that could not renew its leases would lose its attempts.
   const system = new Lanes(() => makeLane(leader))
   const lanes = () => [guests, ...system.all, ...calls.all, ...queries.all, ...staleQueries.all, ...allSpares]
-  const laneOf = ({ guest, payload, procedure, service }: Procedure, own: Lanes): Lane => {
+  const laneOf = (request: Procedure, own: Lanes): Lane => {
+    const { guest, payload, procedure } = request
     if (guest !== undefined) return own === staleQueries ? { ...guests, route: any } : guests
     if (isOfSystem(procedure) && own !== staleQueries) return system.withoutWait(JsonLength.of(payload))
-    return service === Transactions.service ? own.withoutWait(JsonLength.of(payload)) : own.forPlain
+    return isOfTransactions(request) ? own.withoutWait(JsonLength.of(payload)) : own.forPlain
   }
   return { calls, queries, staleQueries, lanes, laneOf }
 }

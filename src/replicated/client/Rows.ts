@@ -4,11 +4,11 @@
  * @module
  */
 import { Effect } from "effect"
-import * as Wire from "../wire/rows.ts"
+import type * as Wire from "../wire/rows.ts"
 import { procedures, RowsRefused } from "../wire/rows.ts"
 import { each } from "./partitions/each.ts"
 import { spread, sum } from "./partitions/tables.ts"
-import { query, type Read, type RemoteTable, tableAt } from "./RemoteTable.ts"
+import { directoryAt, query, type Read, type RemoteTable, tableAt } from "./RemoteTable.ts"
 import { ReplicatedClient } from "./ReplicatedClient.ts"
 
 export type { RemoteTable }
@@ -16,7 +16,7 @@ export type { RemoteTable }
 /** The leader's services, and their tables. */
 export const directory: Read<Wire.Directory, ReplicatedClient> = Effect.flatMap(
   ReplicatedClient,
-  (client) => query(client, Wire.directoryService, procedures.directory, null),
+  directoryAt,
 )
 
 /** Suggests the names that begin alike, or else the likely ones. */

@@ -11,7 +11,7 @@ import { invariant, violated } from "../../internal/invariant.ts"
 import type { Timers } from "../../internal/time/Timers.ts"
 import * as JsonLength from "../../model/JsonLength.ts"
 import type { Caller } from "../wire/calls.ts"
-import * as Members from "../wire/members.ts"
+import { tagOf } from "../wire/envelopes.ts"
 import {
   type Answered,
   type Call,
@@ -295,9 +295,9 @@ export class PendingQuery extends CallerRequest<Answered, QueryError> {
   }
 
   protected giveUp(): void {
-    const { isSent, lane: { route: { problem } }, procedure: { procedure, service } } = this
-    // A change of the members travels as a query, because it is safe to repeat.
-    const mayTakeEffect = isSent && service === Members.service && procedure === "Advance"
+    const { problem } = this.lane.route
+    // A change of the members needs no session, because it is safe to repeat.
+    const mayTakeEffect = this.isSent && tagOf(this.procedure) === "ChangeMembers"
     this.finish(Effect.fail(new Unavailable({ problem, ...mayTakeEffect && { mayTakeEffect } })))
   }
 }

@@ -23,14 +23,13 @@ import type { Fullness } from "../machine/service/Service.ts"
 import { nonceOfConnection } from "../machine/transactions/Room.ts"
 import { nonceOf } from "../wire/calls.ts"
 import type { Connection } from "../wire/Connection.ts"
+import type { Control } from "../wire/control.ts"
+import { isOfFeed, tagOf, unwrap } from "../wire/envelopes.ts"
 import { payloadLength } from "../wire/frames.ts"
-import { isOfFeed } from "../wire/live.ts"
-import * as Members from "../wire/members.ts"
 import { deferred } from "../machine/transactions/Scheduler.ts"
 import { maxDepth } from "../wire/limits.ts"
 import * as messages from "../wire/messages.ts"
 import { isOfOperator } from "../wire/rows.ts"
-import * as Transactions from "../wire/transactions.ts"
 import { isLive } from "../wire/watches.ts"
 import type { Identification, ViewRequests } from "./peers/cluster.ts"
 import { Congestion } from "./reads/Congestion.ts"
@@ -41,7 +40,7 @@ import { type Chosen, chosenKeysOf, withCaller } from "./admission/keys.ts"
 import { Feed, type FeedParts } from "./live/Feed.ts"
 import { Reader } from "./live/Runs.ts"
 import { MiddlewareCalls, type MiddlewareParts } from "./admission/MiddlewareCalls.ts"
-import { admitOperator, type OperatorParts } from "./admission/operatorRequests.ts"
+import { admitOperator, listServices, type OperatorParts } from "./admission/operatorRequests.ts"
 import {
   type Accepted,
   type Checked,
@@ -134,8 +133,11 @@ export class ClientConnection implements Connection {
   request(request: messages.Request): void {
     const { _tag, id } = request
     this.timer.start(request)
-    if (_tag === "Query" && isOfFeed(request)) return this.feed.ask(request)
-    if (_tag === "Call" || _tag === "Query" || _tag === "Watch") return this.admit(request)
+    if (_tag === "Call" || _tag === "Query") {
+      const inner = tagOf(request)
+      return inner === undefined ? this.admit(request) : this.control(inner, request)
+    }
+    if (_tag === "Watch") return this.admit(request)
     if (_tag === "Unwatch") this.middleware.end(id)
     const asksForNothing = _tag === "AskStatus" || _tag === "AwaitLeader" || _tag === "Unwatch"
     const why = asksForNothing ? this.with.stopped() : this.with.unavailable()
@@ -181,7 +183,6 @@ export class ClientConnection implements Connection {
     const why = this.with.unavailable()
     if (why !== undefined) return this.respond(messages.Unavailable({ id, why }))
     if (request._tag === "Watch") return this.watch(request, guards?.watch)
-    if (service === Transactions.service && !("transaction" in request)) return this.admitOfTransaction(request)
     const guard = guards?.procedures.get(request.procedure)
     if (guard !== undefined) {
       const refusal = this.middleware.refusalOf(request)
@@ -198,16 +199,7 @@ export class ClientConnection implements Connection {
     if (isOfOperator(request)) {
       return admitOperator(this.with, request, this.client, (operator) => this.accept(request, operator))
     }
-    if (request._tag === "Query" && service === Members.service) {
-      return this.with.fork(Effect.map(this.with.viewRequests.answer(request), this.respond))
-    }
     this.accept(request, this.client)
-  }
-
-  /** Answers a request about transactions, or admits the call within it like any other. */
-  private admitOfTransaction(request: Invocation): void {
-    const resolve = (outcome: Outcome) => this.respond(responseOf(outcome, request.id))
-    this.with.transactions.take(request, resolve, (call) => this.isClosed ? undefined : this.admit(call))
   }
 
   private accept(request: Invocation, requester: Requester, guard?: Guard): void {
@@ -331,7 +323,34 @@ export class ClientConnection implements Connection {
     else this.middleware.watch(request, guard)
   }
 
-  // Requests about sessions and the cluster.
+  // Requests that the replica answers itself.
+
+  private control(tag: Control["_tag"], envelope: messages.Call | messages.Query): void {
+    const { guest, id } = envelope
+    // A feed serves the live queries that its connection has been allowed, and ends them itself.
+    if (!isOfFeed(envelope)) {
+      if (guest !== undefined) return this.respond(messages.needsToken(id))
+      const why = this.with.unavailable()
+      if (why !== undefined) return this.respond(messages.Unavailable({ id, why }))
+    }
+    const request = unwrap(tag, envelope)
+    switch (request._tag) {
+      case "Invalid":
+        return this.respond(request)
+      case "NextPart":
+      case "Barrier":
+        return this.feed.ask(id, request)
+      case "ListMembers":
+      case "ChangeMembers":
+        return this.with.fork(Effect.map(this.with.viewRequests.answer(id, request), this.respond))
+      case "ListServices":
+        return listServices(this.with, id, this.respond)
+      default: {
+        const resolve = (outcome: Outcome) => this.respond(responseOf(outcome, id))
+        return this.with.transactions.take(request, resolve, (call) => this.isClosed ? undefined : this.admit(call))
+      }
+    }
+  }
 
   private open({ guest, id }: messages.Open): void {
     if (guest === undefined) {

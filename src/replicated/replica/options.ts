@@ -14,8 +14,7 @@ import { reachOf } from "../machine/run/InnerCalls.ts"
 import * as Limits from "../machine/limits.ts"
 import { compile, type Compiled } from "../machine/service/Procedure.ts"
 import type * as Service from "../machine/service/Service.ts"
-import * as Live from "../wire/live.ts"
-import * as Transactions from "../wire/transactions.ts"
+import { reservedNames } from "../wire/envelopes.ts"
 import type { Host } from "./peers/cluster.ts"
 import type { Peer } from "./peers/PeerMonitor.ts"
 import type { Clusters } from "./transactions/CommitCoordinator.ts"
@@ -127,7 +126,7 @@ export const compileAll = (
   const names = services.map(({ name }) => name)
   const twice = names.find((name, index) => names.indexOf(name) !== index)
   if (twice !== undefined) return refuse(`two services are named "${twice}"; give each a name of its own`)
-  const taken = names.find((name) => name === Transactions.service || name === Live.service)
+  const taken = names.find((name) => reservedNames.includes(name))
   if (taken !== undefined) return refuse(`the name "${taken}" is taken; choose another`)
   try {
     const compiled = services.map(compile)

@@ -7,7 +7,7 @@ import { createHash, randomBytes } from "node:crypto"
 import { isIPv6 } from "node:net"
 import * as JsonLength from "../../model/JsonLength.ts"
 import { isOfGuest } from "../wire/calls.ts"
-import { isOfFeed } from "../wire/live.ts"
+import { isOfFeed } from "../wire/envelopes.ts"
 import { Invalid, needsToken, NoSession, type Request, type Response, Unavailable } from "../wire/messages.ts"
 import { isLast } from "../wire/watches.ts"
 import {

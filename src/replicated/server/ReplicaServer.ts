@@ -20,9 +20,9 @@ import { SharedRoom } from "../replica/space/SharedRoom.ts"
 import { actorOf } from "../wire/actorOf.ts"
 import { fitted } from "../wire/answers.ts"
 import type { ReplicaService } from "../wire/Connection.ts"
+import { isOfFeed, isOfMembers, tagOf } from "../wire/envelopes.ts"
 import { decodeRequests, encodeResponse, lengthOfText, payloadLength, type Text } from "../wire/frames.ts"
 import { maxAnswerBytes } from "../wire/limits.ts"
-import { isOfFeed } from "../wire/live.ts"
 import * as Members from "../wire/members.ts"
 import {
   Answered,
@@ -37,7 +37,6 @@ import {
 import { isOfPartitions } from "../wire/partitions.ts"
 import { riskOf } from "../wire/token.ts"
 import { isOfOperator } from "../wire/rows.ts"
-import * as Transactions from "../wire/transactions.ts"
 import { isLast, isLive } from "../wire/watches.ts"
 import { forGuest } from "./Guests.ts"
 import { maxFullSockets } from "./limits.ts"
@@ -249,7 +248,7 @@ class ClientSocket {
       watches.add(id)
     } else if (open.size >= inFlight) {
       return void this.respond(Unavailable({ id, why: `${inFlight} requests of this connection wait already` }))
-    } else if ((_tag === "Call" || _tag === "Query") && !isOfFeed(request)) {
+    } else if (_tag === "Call" || (_tag === "Query" && !isOfFeed(request))) {
       return this.schedule(request)
     } else {
       open.set(id, undefined)
@@ -327,21 +326,15 @@ class ClientSocket {
 // Keeps the clients of a replica from changing members and protocol, from ending transactions by hand, and from the rows of
 // services, unless they are the operator.
 
-const listMembers: Members.Procedure = "List"
-const endTransaction: Transactions.Procedure = "End"
-
 const isReserved = (request: Call | Query): boolean => {
-  const { _tag, procedure, service } = request
-  if (isOfOperator(request) || isOfPartitions(request)) return true
-  if (_tag === "Call") return false
-  return service === Members.service
-    ? procedure !== listMembers
-    : service === Transactions.service && procedure === endTransaction
+  const control = tagOf(request)
+  return control === "ChangeMembers" || control === "EndTransaction" || isOfOperator(request) || isOfPartitions(request)
 }
 
 /** The client gets `ChangeRefused` or `Rejected`, and retries neither. */
-const refusalOf = ({ id, service }: Call | Query, problem: string): Response => {
-  if (service !== Members.service) return Invalid({ id, problem, code: "Forbidden" })
+const refusalOf = (request: Call | Query, problem: string): Response => {
+  const { id } = request
+  if (!isOfMembers(request)) return Invalid({ id, problem, code: "Forbidden" })
   const error = Members.refusal.encode(new ChangeRefused({ problem }))
   return Answered({ id, exit: { _tag: "Failure", error }, ageMs: 0 })
 }

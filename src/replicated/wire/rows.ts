@@ -168,10 +168,7 @@ const prefix = "~rows."
 /** Whether a request names one of them. */
 export const isOfOperator = ({ procedure }: { readonly procedure: string }): boolean => procedure.startsWith(prefix)
 
-/** Stands for the service in the one query that belongs to none. */
-export const directoryService = "~rows"
-
-/** Its answer: the leader's services, and their tables. */
+/** The leader's services, and their tables. */
 export const Directory = Schema.Array(
   Schema.Struct({
     name: Schema.String,
@@ -209,7 +206,6 @@ const ofTable = <Fields extends Schema.Struct.Fields>(fields: Fields) =>
 
 /** All of them. */
 export const procedures = {
-  directory: query("Directory", Schema.Null, Directory),
   tables: query("Tables", Schema.Null, Schema.Array(TableInfo)),
   state: query("State", Schema.Null, Rest),
   describe: query("Describe", ofTable({}), Description),

@@ -1,6 +1,5 @@
 /**
- * What clients and clusters say about transactions. It travels in calls and queries of a service that replicas answer
- * themselves. A node that knows no transactions refuses that service, and so never runs such a call outside its transaction.
+ * What clients and clusters say about transactions. `control.ts` has the requests that carry it.
  *
  * @module
  */
@@ -11,11 +10,8 @@ import * as SchemaCodec from "../../runtime/SchemaCodec.ts"
 import { Name } from "./calls.ts"
 import { maxAttemptMs } from "./limits.ts"
 
-/** The name that these requests give as their service. */
+/** The log holds an order as a call of this service, which does not exist. */
 export const service = "Synod.Transactions"
-
-/** The calls are `Call` and `Order`. The queries are `Identify`, `List` and `End`. */
-export type Procedure = "Call" | "Order" | "Identify" | "List" | "End"
 
 /** A cluster. Replicas without a deployed node have an empty name and id. */
 export const Cluster = Schema.Struct({ name: Schema.String, id: Name })

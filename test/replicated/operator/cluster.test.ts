@@ -125,7 +125,7 @@ it.effect("A cluster under PBFT, or an old leader, says why it refuses", () =>
     const query = () =>
       new Rejected({
         service: "~rows",
-        procedure: "",
+        procedure: "~rows.Directory",
         code: "NoService",
         problem: 'there is no service "~rows"; there are Shop',
       })

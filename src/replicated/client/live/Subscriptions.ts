@@ -10,8 +10,10 @@
 import { invariant } from "../../../internal/invariant.ts"
 import { knobs } from "../../../internal/knobs.ts"
 import type { Timers } from "../../../internal/time/Timers.ts"
+import type { OfFeed } from "../../wire/control.ts"
+import { wrap } from "../../wire/envelopes.ts"
 import { jsonOfExit } from "../../wire/frames.ts"
-import * as Feed from "../../wire/live.ts"
+import type { Part } from "../../wire/live.ts"
 import { type Answered, type Exit, type Request, type Response, Unwatch } from "../../wire/messages.ts"
 import { type Procedure, queryErrorOf } from "../calls.ts"
 import type { QueryError } from "../errors.ts"
@@ -342,7 +344,7 @@ export class Subscriptions {
   private awaitAnswers(link: Link): void {
     while (link === this.link && link.isOpen && this.members.size > 0 && this.countAt(link, 0) < partsAhead) {
       this.countAt(link, 1)
-      this.askNode(link, "Next", (response) => {
+      this.askNode(link, "NextPart", (response) => {
         this.countAt(link, -1)
         if (response === undefined || link !== this.link) return
         if (response._tag !== "Answered" || response.part === undefined) return this.startOver()
@@ -360,9 +362,8 @@ export class Subscriptions {
   }
 
   /** Asks the feed of this very connection. If that is lost, there is no response. */
-  private askNode(link: Link, procedure: Feed.Procedure, then: (response?: Response) => void): PendingRequest {
-    const query = { _tag: "Query", service: Feed.service, procedure, payload: null, consistency: "stale" } as const
-    const request = new InternalRequest((id) => ({ ...query, id }))
+  private askNode(link: Link, _tag: OfFeed["_tag"], then: (response?: Response) => void): PendingRequest {
+    const request = new InternalRequest((id) => ({ _tag: "Query", id, ...wrap({ _tag }), consistency: "stale" }))
     link.ask(request, { retry: () => then(), take: (_link, _pending, response) => then(response) })
     return request
   }
@@ -373,7 +374,7 @@ export class Subscriptions {
     this.after(retryMs, () => this.askQueued())
   }
 
-  private takePart({ answers, isComplete }: Feed.Part): void {
+  private takePart({ answers, isComplete }: Part): void {
     this.isComplete = isComplete
     for (const { exit, queries } of answers) {
       for (const id of queries) {

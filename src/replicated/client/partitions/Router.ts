@@ -9,7 +9,7 @@
  */
 import { Effect, Exit, Scope, Semaphore, Stream } from "effect"
 import { type Directory, merge, ownerOf, type Partition } from "../../../model/Partition.ts"
-import * as Transactions from "../../wire/transactions.ts"
+import { isOfTransactions } from "../../wire/envelopes.ts"
 import type { Procedure } from "../calls.ts"
 import type { CallError, WatchError } from "../errors.ts"
 import type { ClientPartitions, ReplicatedClientService as Client } from "../ReplicatedClientService.ts"
@@ -107,7 +107,7 @@ export class Router implements ClientPartitions {
     hints = 0,
   ): Effect.Effect<A, E> {
     // A transaction chooses its partitions itself.
-    if (request.service === Transactions.service) return ask(this.first)
+    if (isOfTransactions(request)) return ask(this.first)
     return Effect.catch(
       this.directory.length === 0
         ? ask(this.first)

@@ -8,6 +8,7 @@ import { counted } from "../../../internal/counted.ts"
 import { monotonicMs } from "../../../internal/time/monotonicMs.ts"
 import { maxDeadlineMs } from "../../wire/limits.ts"
 import type { Exit } from "../../wire/messages.ts"
+import { wrap } from "../../wire/envelopes.ts"
 import * as Wire from "../../wire/transactions.ts"
 import type { Procedure } from "../calls.ts"
 import {
@@ -293,16 +294,16 @@ export class Attempt implements Enclosing {
     const isHome = participant.isSameAs(home)
     const known = isHome ? home : this.others.find((other) => other.isSameAs(participant))
     if (known === undefined) this.others.push(participant)
-    const payload = Wire.call().encode({
+    const call: Wire.Call = {
       // If the cluster has been restored meanwhile, it must refuse this attempt.
       to: (known ?? participant).cluster.id,
       ticket: isHome ? ticket : { ...ticket, home: home.cluster },
       service: procedure.service,
       procedure: procedure.procedure,
       payload: procedure.payload,
-    })
+    }
     return Effect.catch(
-      participant.client.call({ ...procedure, service: Wire.service, procedure: "Call", payload }),
+      participant.client.call({ ...procedure, ...wrap({ _tag: "Enlist", call }) }),
       (error) => Effect.flatMap(this.explain(known ?? participant, procedure, error), Effect.fail),
     )
   }

@@ -10,11 +10,11 @@ import { tablesOf } from "../../machine/operator/NamedTable.ts"
 import { Stopwatch } from "../../machine/operator/reading.ts"
 import type { StateMachine } from "../../machine/StateMachine.ts"
 import * as messages from "../../wire/messages.ts"
-import { Changed, type Directory, directoryService, noWriteSets, Written } from "../../wire/rows.ts"
+import { Changed, type Directory, noWriteSets, Written } from "../../wire/rows.ts"
 import { isLive } from "../../wire/watches.ts"
 import type { Core } from "../core.ts"
 import type { Reads } from "../reads/Reads.ts"
-import type { Requester } from "./Requester.ts"
+import type { Requester, Respond } from "./Requester.ts"
 import type { RequestQueue } from "../RequestQueue.ts"
 import type { CommonRules } from "../peers/versions.ts"
 
@@ -57,34 +57,42 @@ const logging = (table: string, client: Requester, fork: Core["fork"]): Requeste
   },
 })
 
-/** Answers or refuses an operator's request. If it needs a handler, calls `proceed` with its requester. */
+/** The response to every request of an operator, while the log holds no write sets. */
+const refusalOf = ({ machine, queue, rules }: OperatorParts, id: number): messages.Response | undefined => {
+  if (rules.keepsCommands) return messages.Invalid({ id, problem: noWriteSets, code: "Unsupported" })
+  if (machine.isStored) return undefined
+  // An empty log shows only with its first batch that it holds write sets.
+  if (machine.batches === 0) queue.tick()
+  const why = "an operator can reach rows only once every member has run this version of Synod (see synod status)"
+  return messages.Unavailable({ id, why, isFinal: rules.areUnknown(withWriteSets) })
+}
+
+export const listServices = (parts: OperatorParts, id: number, respond: Respond): void => {
+  const refusal = refusalOf(parts, id)
+  if (refusal !== undefined) return respond(refusal)
+  parts.reads.whenCurrent({
+    onCurrent: () =>
+      respond(messages.Answered({ id, exit: { _tag: "Success", value: directoryOf(parts.machine) }, ageMs: 0 })),
+    onRefused: (why) => respond(messages.Unavailable({ id, why })),
+  })
+}
+
+/** Refuses an operator's request, or calls `proceed` with its requester. */
 export const admitOperator = (
-  { fork, machine, nowMs, queue, reads, rules }: OperatorParts,
+  parts: OperatorParts,
   request: messages.Call | messages.Query,
   client: Requester,
   proceed: (operator: Requester) => void,
 ): void => {
-  const { id, payload, service } = request
-  const { respond } = client
+  const { id, payload } = request
+  const { fork, nowMs } = parts
   // The port does not look inside the calls of a transaction, so anybody could send such a one.
   if ("transaction" in request || isLive(request)) {
     const problem = "an operator's request cannot be part of a transaction, nor a live query: send it by itself"
-    return respond(messages.Invalid({ id, problem }))
+    return client.respond(messages.Invalid({ id, problem }))
   }
-  if (rules.keepsCommands) return respond(messages.Invalid({ id, problem: noWriteSets, code: "Unsupported" }))
-  if (!machine.isStored) {
-    // An empty log shows only with its first batch that it holds write sets.
-    if (machine.batches === 0) queue.tick()
-    const why = "an operator can reach rows only once every member has run this version of Synod (see synod status)"
-    return respond(messages.Unavailable({ id, why, isFinal: rules.areUnknown(withWriteSets) }))
-  }
-  if (service === directoryService) {
-    return reads.whenCurrent({
-      onCurrent: () =>
-        respond(messages.Answered({ id, exit: { _tag: "Success", value: directoryOf(machine) }, ageMs: 0 })),
-      onRefused: (why) => respond(messages.Unavailable({ id, why })),
-    })
-  }
+  const refusal = refusalOf(parts, id)
+  if (refusal !== undefined) return client.respond(refusal)
   // Only a query may look at the real time.
   if (request._tag === "Query") return proceed({ ...client, services: Context.make(Stopwatch, nowMs) })
   const table = Predicate.hasProperty(payload, "table") ? payload.table : undefined

@@ -16,13 +16,12 @@ import type { Key } from "../../machine/sessions/IdempotencyCache.ts"
 import type { StateMachineImage } from "../../machine/snapshot/Image.ts"
 import type { Work } from "../../machine/snapshot/Work.ts"
 import type { StateMachine } from "../../machine/StateMachine.ts"
+import { isOfMembers, isOfTransactions } from "../../wire/envelopes.ts"
 import { type Contents, decodeContents } from "../../wire/frames.ts"
 import { maxBundleRequests } from "../../wire/limits.ts"
-import * as Members from "../../wire/members.ts"
 import type { Call, Request } from "../../wire/messages.ts"
 import type { Signatories } from "../../wire/Signatories.ts"
 import { type Bundle, fits, publicKeyIn, statements } from "../../wire/signed.ts"
-import * as Transactions from "../../wire/transactions.ts"
 import { maxPoolLength } from "../limits.ts"
 import { keysOf } from "../admission/keys.ts"
 import { checkPayload } from "../admission/payloads.ts"
@@ -150,14 +149,12 @@ export class Bundles {
 export const trustsOneNode = (what: string): string =>
   `${what} would trust a single node, so a cluster whose nodes may lie refuses that (docs/byzantine.md)`
 
-/** The services that other replicas answer outside their state machine, each with its refusal. */
-export const refusedServices: ReadonlyMap<string, string> = new Map([
-  [
-    Members.service,
-    `${trustsOneNode("listing or changing the members or the protocol")}: synod status shows the nodes`,
-  ],
-  [Transactions.service, trustsOneNode("a transaction")],
-])
+/** Refuses the control requests that other replicas answer outside their state machine. */
+export const refusalOfControl = (request: { readonly service: string }): string | undefined => {
+  if (isOfTransactions(request)) return trustsOneNode("a transaction")
+  if (!isOfMembers(request)) return undefined
+  return `${trustsOneNode("listing or changing the members or the protocol")}: synod status shows the nodes`
+}
 
 /** The requests that work here, and their fields. So one that is added later is refused until it is listed. */
 const kinds: ReadonlySet<string> = new Set(["Open", "Call", "Query", "KeepAlive", "Close", "Watch"])
@@ -170,7 +167,7 @@ const fields: ReadonlySet<string> = new Set([
 const refusalOf = (request: Request): string | undefined => {
   if (!kinds.has(request._tag)) return trustsOneNode(`the request ${request._tag}`)
   for (const name in request) if (!fields.has(name)) return trustsOneNode(`a request with "${name}"`)
-  return "service" in request ? refusedServices.get(request.service) : undefined
+  return "service" in request ? refusalOfControl(request) : undefined
 }
 
 // ---------------------------------------------------------------------------------------------------------------------

@@ -24,7 +24,7 @@ import {
   type NodeKeys,
   type ParsedBundle,
   type Pool,
-  refusedServices,
+  refusalOfControl,
   type Signers,
   type Verified,
 } from "./Bundles.ts"
@@ -163,7 +163,7 @@ export class SignedConnection implements Connection {
   /** The caller of a stale read has chosen to trust one node. The state was current at the time of its latest batch. */
   private query(query: messages.Query): void {
     const { executor, machine, seed, wallMs } = this.with
-    const problem = refusedServices.get(query.service) ?? (query.consistency === "stale" ? undefined : needsKeys)
+    const problem = refusalOfControl(query) ?? (query.consistency === "stale" ? undefined : needsKeys)
     if (problem !== undefined) return this.refuse(query.id, problem)
     const ageMs = machine.batches === 0 ? Number.MAX_SAFE_INTEGER : Math.max(wallMs() - machine.nowMs + maxAheadMs, 0)
     this.respond(executor.query(query, seed(), ageMs))

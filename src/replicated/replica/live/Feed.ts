@@ -8,9 +8,10 @@
  * @module
  */
 import type { Core } from "../core.ts"
+import type { OfFeed } from "../../wire/control.ts"
 import { lengthOfText, textOfExit } from "../../wire/frames.ts"
 import { maxSharedFrameLength } from "../../wire/limits.ts"
-import { maxWaiting, type Part, type Procedure } from "../../wire/live.ts"
+import { maxWaiting, type Part } from "../../wire/live.ts"
 import * as messages from "../../wire/messages.ts"
 import { Outdated } from "../../wire/watches.ts"
 import type { ReadClock } from "../clocks.ts"
@@ -176,7 +177,7 @@ export class Feed implements Client {
   }
 
   /** Takes the client's request for a part, or for a barrier. */
-  ask({ id, procedure }: messages.Query): void {
+  ask(id: number, { _tag }: OfFeed): void {
     if (this.awaited.length + this.openBarriers >= maxWaiting) {
       return this.respond(messages.Invalid({ id, problem: `at most ${maxWaiting} requests for answers may wait` }))
     }
@@ -184,7 +185,7 @@ export class Feed implements Client {
       ids.push(id)
       this.send()
     }
-    if (procedure === ("Next" satisfies Procedure)) return enter(this.awaited)
+    if (_tag === "NextPart") return enter(this.awaited)
     this.openBarriers++
     const onRefused = (why: string) => this.endBarrier(messages.Unavailable({ id, why }))
     const onCurrent = () => this.afterCommits({ onCurrent: () => enter(this.barriers), onRefused })

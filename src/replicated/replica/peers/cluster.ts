@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { Effect, Exit, Option, Predicate, type Scope, Stream } from "effect"
+import { Effect, Option, type Scope, Stream } from "effect"
 import type { Identity, Lineage } from "../../../model/Identity.ts"
 import type { NodeId } from "../../../model/NodeId.ts"
 import { missingMajority } from "../../../model/Reconfiguration.ts"
@@ -12,6 +12,7 @@ import * as View from "../../../model/View.ts"
 import { Views, type ViewsService } from "../../../protocols/Views.ts"
 import type { Founding, Restoration } from "../../machine/Batch.ts"
 import type { StateMachine } from "../../machine/StateMachine.ts"
+import type { OfMembers } from "../../wire/control.ts"
 import * as Members from "../../wire/members.ts"
 import * as messages from "../../wire/messages.ts"
 import { indexesPerMs } from "../limits.ts"
@@ -58,23 +59,22 @@ export class ViewRequests {
     this.waiters.check()
   }
 
-  /** Answers one of the queries in `wire/members.ts`. */
-  answer({ id, payload, procedure }: messages.Query): Effect.Effect<messages.Response> {
+  answer(id: number, request: OfMembers): Effect.Effect<messages.Response> {
     const { views } = this
-    const invalid = (problem: string) => Effect.succeed(messages.Invalid({ id, problem }))
     const answered = (exit: messages.Exit) => messages.Answered({ id, exit, ageMs: 0 })
-    if (views === undefined) return invalid(this.view === undefined ? withoutViews : keepsMembers(this.view))
-    if (procedure === "List") {
+    if (views === undefined) {
+      const problem = this.view === undefined ? withoutViews : keepsMembers(this.view)
+      return Effect.succeed(messages.Invalid({ id, problem }))
+    }
+    if (request._tag === "ListMembers") {
       return Effect.map(views.roster, (roster) => {
         // A client that gets `Unavailable` asks the next node.
-        const why = Predicate.hasProperty(payload, "needsMajority") ? missingMajority(roster) : undefined
+        const why = request.needsMajority ? missingMajority(roster) : undefined
         if (why !== undefined) return messages.Unavailable({ id, why })
         return answered({ _tag: "Success", value: Members.roster.encode(roster) })
       })
     }
-    const change = Members.change.decode(payload)
-    if (procedure !== "Advance" || Exit.isFailure(change)) return invalid("this node knows no such change: upgrade it")
-    return Effect.match(views.advance(change.value), {
+    return Effect.match(views.advance(request.change), {
       onSuccess: (progress) => answered({ _tag: "Success", value: Members.progress.encode(progress) }),
       onFailure: (error) =>
         error._tag === "ChangeRefused"

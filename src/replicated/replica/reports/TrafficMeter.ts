@@ -4,13 +4,11 @@
  *
  * @module
  */
-import { isOfFeed } from "../../wire/live.ts"
-import * as Members from "../../wire/members.ts"
+import { tagOf } from "../../wire/envelopes.ts"
 import type { Request, Response } from "../../wire/messages.ts"
 import * as Partitions from "../../wire/partitions.ts"
 import { isOfOperator } from "../../wire/rows.ts"
 import type { Traffic } from "../../wire/Status.ts"
-import * as Transactions from "../../wire/transactions.ts"
 
 /** A measurement ends this long after its latest reading. */
 const unreadMs = 30_000
@@ -21,10 +19,12 @@ const bucketsPerDoubling = 8
 const shortestMs = 0.01
 
 /** Whether a request is a call or a read of a service. Requests about rows and members do not count. */
-export const isTraffic = (request: Request): boolean =>
-  (request._tag === "Call" || request._tag === "Query") && !isOfOperator(request) && !isOfFeed(request) &&
-  request.service !== Partitions.service && !Partitions.isOfPartitions(request) &&
-  (request.service === Transactions.service ? request.procedure === "Call" : request.service !== Members.service)
+export const isTraffic = (request: Request): boolean => {
+  if (request._tag !== "Call" && request._tag !== "Query") return false
+  const control = tagOf(request)
+  if (control !== undefined) return control === "Enlist"
+  return !isOfOperator(request) && request.service !== Partitions.service && !Partitions.isOfPartitions(request)
+}
 
 interface Measurement {
   readonly id: string

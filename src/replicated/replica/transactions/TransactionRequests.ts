@@ -3,15 +3,15 @@
  *
  * @module
  */
-import { Cause, Effect, Exit, Result, type Schema } from "effect"
+import { Effect, Result, type Schema } from "effect"
 import * as JsonLength from "../../../model/JsonLength.ts"
-import type { SchemaCodec } from "../../../runtime/SchemaCodec.ts"
 import * as ClusterVersion from "../../machine/log/ClusterVersion.ts"
 import { digestOf } from "../../machine/sessions/IdempotencyCache.ts"
 import { OpenTransaction } from "../../machine/transactions/OpenTransaction.ts"
 import type { TransactionRecords } from "../../machine/transactions/TransactionRecords.ts"
 import { tooManyAborts } from "../../machine/transactions/Transactions.ts"
 import type { Waiter } from "../../machine/transactions/Waiters.ts"
+import type { TransactionCall, TransactionQuery } from "../../wire/control.ts"
 import type * as messages from "../../wire/messages.ts"
 import * as Wire from "../../wire/transactions.ts"
 import type { ServiceClock } from "../clocks.ts"
@@ -40,7 +40,7 @@ export interface Enlisted extends messages.Call {
   readonly transaction?: Wire.Ticket
 }
 
-type Request = messages.Call | messages.Query
+type Request = TransactionQuery | (TransactionCall & { readonly envelope: messages.Call })
 
 const answered = (value: Schema.Json): Outcome => ({ _tag: "Answered", exit: { _tag: "Success", value }, ageMs: 0 })
 const invalid = (problem: string): Outcome => ({ _tag: "Invalid", problem })
@@ -54,7 +54,7 @@ const prefixLength = 22
 
 const alone = "this replica is no deployed node, so it has no transactions with other clusters; use Server.layer"
 
-/** Takes the requests of `Wire.service`. Only the leader does. */
+/** Takes the requests about transactions. Only the leader does. */
 export class TransactionRequests {
   private prefixes = 0
   private readonly with: Dependencies
@@ -73,28 +73,19 @@ export class TransactionRequests {
     }
     const { id, name } = host?.identity() ?? { name: "", id: "" }
     if (id === null) return resolve({ _tag: "Unavailable", why: "the cluster has no id yet" })
-    const read = <A>({ decode }: SchemaCodec<A>, use: (payload: A) => void) => {
-      const exit = decode(request.payload)
-      if (Exit.isSuccess(exit)) use(exit.value)
-      else resolve(invalid(`the payload does not match its Schema: ${Cause.prettyErrors(exit.cause)[0]?.message}`))
-    }
-    if (request._tag === "Call" && request.procedure === "Call") {
-      return read(Wire.call(), (call) => this.call(id, request, call, resolve, proceed))
-    }
-    if (request._tag === "Call" && request.procedure === "Order") {
-      return read(Wire.addressed(), (addressed) => this.order(id, request, addressed, resolve))
-    }
-    switch (request._tag === "Query" && request.procedure) {
+    switch (request._tag) {
+      case "Enlist":
+        return this.call(id, request.envelope, request.call, resolve, proceed)
+      case "Order":
+        return this.order(id, request.envelope, request.addressed, resolve)
       case "Identify":
         return resolve(
           answered(Wire.identified().encode({ cluster: { name, id }, nowMs: this.nowMs, prefix: this.nextPrefix() })),
         )
-      case "List":
+      case "ListTransactions":
         return this.whenCurrent(resolve, () => resolve(answered(Wire.list().encode(this.listed))))
-      case "End":
-        return read(Wire.end(), (ending) => this.whenCurrent(resolve, () => this.end(ending, resolve)))
-      default:
-        return resolve(invalid(`${Wire.service} has no such ${request._tag.toLowerCase()}: "${request.procedure}"`))
+      case "EndTransaction":
+        return this.whenCurrent(resolve, () => this.end(request.end, resolve))
     }
   }
 
