@@ -113,6 +113,7 @@ export const placementOf = (contract: Contract, receivers: ReadonlyMap<string, C
       [...uncheckedKeys(keys), ...samples.map((json) => JSON.parse(json))].some((key) =>
         partitionKey.mindsOrderOf(key)
       ),
+    recognises: (state) => partAt(state, ["system", "outbox"]) !== undefined,
     bucketOfRow: ([table, inner], key, row) => table === "system" ? ofSystem(inner, partsOf(key), row) : ofOwnRow(key),
     bucketAt: ([table], key) => table === "system" ? undefined : ofOwnRow(key),
     mayHaveRouted: (receiver, state) => receivers.has(receiver) && mayHaveRouted(receiver, state),

@@ -7,8 +7,9 @@ import { Schema } from "effect"
 import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import { Directory, Partition } from "../model/Partition.ts"
-import { NonTransactional, ReadOnly } from "../replicated/machine/service/annotations.ts"
+import { ForOperators, NonTransactional, ReadOnly } from "../replicated/machine/service/annotations.ts"
 import * as ReplicatedService from "../replicated/ReplicatedService.ts"
+import { reportEnvelope } from "../replicated/wire/envelopes.ts"
 import * as Wire from "../replicated/wire/partitions.ts"
 import { Credentials, Joining, Samples } from "./state.ts"
 
@@ -26,9 +27,10 @@ export const noPartitions =
 
 const [error, epoch] = [PartitionRefused, Schema.Natural]
 
-export const Partitions = ReplicatedService.contract(Wire.service, {
+/** A node runs this service if it has actors, and one leader. */
+export const Partitions = ReplicatedService.contract(reportEnvelope.service, {
   rpcs: RpcGroup.make(
-    Rpc.make("Report", { success: Wire.Report }).annotate(ReadOnly, true),
+    Rpc.make("Report", { success: Wire.Report }).annotate(ReadOnly, true).annotate(ForOperators, false),
     // Exchanges directories. The target of a split begins to serve when it finds itself in one.
     Rpc.make("Learn", { payload: { directory: Directory }, success: Directory }),
     // Takes the samples of new types of actors.
@@ -65,5 +67,5 @@ export const Partitions = ReplicatedService.contract(Wire.service, {
     Rpc.make("HeldFor", { success: Schema.NullOr(Schema.String) }).annotate(ReadOnly, true),
     // Lets a restored partition serve, once an operator has found all others.
     Rpc.make("Resume", { payload: { directory: Directory }, error }),
-  ).annotateRpcs(NonTransactional, true),
+  ).annotateRpcs(NonTransactional, true).annotateRpcs(ForOperators, true),
 })

@@ -10,7 +10,7 @@ import { Schema } from "effect"
 import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import { Bucket, Range } from "../model/Partition.ts"
-import { Internal, ReadOnly } from "../replicated/machine/service/annotations.ts"
+import { ForOperators, Internal, ReadOnly } from "../replicated/machine/service/annotations.ts"
 import * as ReplicatedService from "../replicated/ReplicatedService.ts"
 
 /** The procedure by which a type of actor takes messages from other partitions. */
@@ -81,7 +81,7 @@ export const Procedures = RpcGroup.make(
     success: Schema.Struct({ sent: Schema.Array(Sent), received: Schema.Array(Counter) }),
   }).annotate(ReadOnly, true),
   Rpc.make("~letters.Realign", { payload: { counters: Schema.Array(Correction) } }),
-).annotateRpcs(Internal, true)
+).annotateRpcs(Internal, true).annotateRpcs(ForOperators, true)
 
 export type Procedures = RpcGroup.Rpcs<typeof Procedures>
 

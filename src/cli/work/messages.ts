@@ -13,7 +13,7 @@ import { counted } from "../../internal/counted.ts"
 import { buckets, type Partition } from "../../model/Partition.ts"
 import type { Cursor } from "../../model/Table.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
-import { service as partitionsService } from "../../replicated/wire/partitions.ts"
+import { Partitions } from "../../partitions/contract.ts"
 import * as Letters from "../../partitions/letters.ts"
 import { allClusters, atPartition } from "../deployment.ts"
 import { failure } from "../failure.ts"
@@ -51,7 +51,7 @@ const ownTypes = Effect.fnUntraced(function* (only: string | undefined) {
   const nodes = (yield* (yield* ReplicatedClient).status).map(({ status }) => status)
   const services = nodes.filter(Result.isSuccess).map(({ success }) => success.services ?? [])
   if (services.length === 0) yield* Effect.forEach(nodes, Effect.fromResult)
-  const names = [...new Set(services.flat().map(({ name }) => name))].filter((name) => name !== partitionsService)
+  const names = [...new Set(services.flat().map(({ name }) => name))].filter((name) => name !== Partitions.name)
   if (only !== undefined && names.includes(only) && (yield* isActor(only))) return { types: [only], lack: undefined }
   const problems = new Map<string, string>()
   const note = (name: string) => ({ message }: Error) =>

@@ -17,6 +17,7 @@ import type { Obstacle } from "../../replicated/machine/Obstacle.ts"
 import type { Compiled, Procedure } from "../../replicated/machine/service/Procedure.ts"
 import type { OwnPartition } from "../../replicated/machine/service/Service.ts"
 import type { Status } from "../../replicated/wire/Status.ts"
+import { Partitions } from "../contract.ts"
 import { acceptLetters, Sender } from "../letters.ts"
 import type { Samples, State } from "../state.ts"
 import { checkPlacement } from "./checkPlacement.ts"
@@ -100,9 +101,11 @@ export class PartitionState implements Ownership {
   obstacleTo(service: Compiled, procedure: Procedure | undefined, asked: Asked): Obstacle | undefined {
     const { own, state: { heldFor, hold, split } } = this
     if (own === undefined && split?.phase !== "frozen") return undefined
-    if (service.name === Wire.service) return asked.procedure === "Receive" ? this.unchecked : undefined
+    if (service.name === Partitions.name) return asked.procedure === "Receive" ? this.unchecked : undefined
+    // An operator compares and repairs the channels of a restored partition before it serves.
+    const isRepair = own?.mode === "restored" && procedure?.isForOperators === true
     const bucket = asked.payload === undefined ? undefined : procedure?.bucketOf?.(asked.payload)
-    const refusal = own && this.refusalOf(own, service, bucket, asked)
+    const refusal = own === undefined || isRepair ? undefined : this.refusalOf(own, service, bucket, asked)
     if (refusal !== undefined) return refusal
     const takesLocks = asked.transaction !== undefined
     const isSealedOut = hold?.isSealed === true && own?.mode === "serving" && procedure?.isReadOnly === false
@@ -165,14 +168,11 @@ export class PartitionState implements Ownership {
     own: OwnPartition,
     service: Compiled,
     bucket: number | undefined,
-    { isLocal = false, payload, procedure = "" }: Asked,
+    { isLocal = false, payload, procedure }: Asked,
   ): Obstacle | undefined {
     const { mode, number } = own
     if (mode === "spare") return pause(`partition ${number} ${Wire.whyIdle.spare}`)
-    if (mode !== "serving") {
-      if (mode === "restored" && Wire.isOfPartitions({ service: service.name, procedure })) return undefined
-      return { why: `partition ${number} ${Wire.whyIdle[mode]}`, isLasting: true }
-    }
+    if (mode !== "serving") return { why: `partition ${number} ${Wire.whyIdle[mode]}`, isLasting: true }
     const misfit = this.misfitOf(service) ?? this.unchecked
     if (misfit !== undefined) return misfit
     if (bucket !== undefined) return contains(own, bucket) ? undefined : this.moved(service, bucket)

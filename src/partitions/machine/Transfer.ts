@@ -239,7 +239,7 @@ export class Transfer {
       const instance = services.get(name)
       const placement = instance?.service.placement
       if (instance === undefined || placement === undefined) {
-        if (partAt(stored, ["system", "outbox"]) === undefined) continue
+        if (!services.values().some(({ service }) => service.placement?.recognises(stored))) continue
         if (tablesWithin(stored).every(({ rows }) => rows.size === 0)) continue
         throw new Error(`this version lacks the actors "${name}", which have data: deploy one that has them`)
       }

@@ -4,7 +4,7 @@
  * @module
  */
 import { Schema } from "effect"
-import * as Wire from "../../replicated/wire/partitions.ts"
+import { Partitions } from "../contract.ts"
 import type { Call } from "../../replicated/machine/Batch.ts"
 import { storedStateOf } from "../../replicated/machine/deploy/Upkeep.ts"
 import type { Effects, Machine } from "../../replicated/machine/Ownership.ts"
@@ -47,7 +47,7 @@ export const effectsOf = (
   records: Records,
 ): Effects => {
   if (procedure === "Join" && hasSamples(payload)) {
-    const used = records.entries().find(([name, { data }]) => name !== Wire.service && data.stored !== undefined)
+    const used = records.entries().find(([name, { data }]) => name !== Partitions.name && data.stored !== undefined)
     if (used && !incoming) throw new Error(`the new nodes have data of "${used[0]}": start them on empty disks`)
     const other = payload.samples.find(({ service }) =>
       payload.retired?.includes(service) !== true &&

@@ -125,7 +125,7 @@ export class ClientConnection implements Connection {
     const withFeed = { ...parts, feed: this.feed = new Feed(parts, this.respond) }
     this.client = { respond: this.respond, subscriptions: new Subscriptions(withFeed, this.respond) }
     this.middleware = new MiddlewareCalls(withFeed, this.respond)
-    this.timer = parts.meter.timer((request) => isTraffic(request) ? 1 : 0)
+    this.timer = parts.meter.timer((request) => isTraffic(request, parts.machine) ? 1 : 0)
     this.onParked = onParked
     this.address = address
   }

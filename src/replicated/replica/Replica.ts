@@ -73,6 +73,8 @@ export const makeReplica: (
     return {
       connect: (respond, onParked, address) => new ClientConnection(forClients, respond, onParked, address),
       isOpen: guards.values().some(({ isOpen }) => isOpen),
+      isForOperators: (service, procedure) =>
+        core.machine.services.get(service)?.service.procedures.get(procedure)?.isForOperators === true,
       obstacle: () => rules.obstacleTo(ClusterVersion.withCallers),
       hasOlderMember: () => rules.areUnknown(ClusterVersion.withCallers),
       isDeploying: () => parts.commonServices.isDeploying,

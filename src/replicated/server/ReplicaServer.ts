@@ -34,7 +34,6 @@ import {
   Unavailable,
   Unwatch,
 } from "../wire/messages.ts"
-import { isOfPartitions } from "../wire/partitions.ts"
 import { riskOf } from "../wire/token.ts"
 import { isOfOperator } from "../wire/rows.ts"
 import { isLast, isLive } from "../wire/watches.ts"
@@ -267,7 +266,7 @@ class ClientSocket {
 
   /** Gives the replica a request whose turn has come, unless only the operator may make it. */
   private readonly start = (request: Call | Query): void => {
-    if (isReserved(request)) {
+    if (isReserved(request, this.with.replica)) {
       const refuse = (problem: string) => this.onResponse(refusalOf(request, problem))
       if (!this.client.isOperator(isOfOperator(request), refuse)) return
     }
@@ -323,12 +322,13 @@ class ClientSocket {
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Keeps the clients of a replica from changing members and protocol, from ending transactions by hand, and from the rows of
-// services, unless they are the operator.
+// Keeps the clients of a replica from changing members and protocol, from ending transactions by hand, from the rows of
+// services, and from procedures with the annotation `ForOperators`, unless they are the operator.
 
-const isReserved = (request: Call | Query): boolean => {
+const isReserved = (request: Call | Query, replica: ReplicaService): boolean => {
   const control = tagOf(request)
-  return control === "ChangeMembers" || control === "EndTransaction" || isOfOperator(request) || isOfPartitions(request)
+  if (control === "ChangeMembers" || control === "EndTransaction") return true
+  return isOfOperator(request) || replica.isForOperators?.(request.service, request.procedure) === true
 }
 
 /** The client gets `ChangeRefused` or `Rejected`, and retries neither. */

@@ -33,6 +33,8 @@ export interface ReplicaService {
   readonly identity?: (() => Identity) | undefined
   /** Whether one of its services is open to callers without the node's token. Default: no. */
   readonly isOpen?: boolean | undefined
+  /** Whether a port must ask for the operator's token before it passes on a request for this procedure. Default: no. */
+  readonly isForOperators?: ((service: string, procedure: string) => boolean) | undefined
   /**
    * Why the cluster cannot serve such callers, or calls with a key; `undefined` if it can. A leader of an older version
    * would skip the middleware, and ignore the key.

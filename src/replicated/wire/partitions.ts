@@ -8,13 +8,6 @@ import { maxNodeIdLength } from "../../model/limits.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import { Bucket, Directory, Partition } from "../../model/Partition.ts"
 
-/** The service that says what a partition owns. A node runs it if it has actors, and one leader. */
-export const service = "~partitions"
-
-/** Whether only partitions and operators may make a request. */
-export const isOfPartitions = (request: { readonly service: string; readonly procedure: string }): boolean =>
-  request.service === service ? request.procedure !== "Report" : request.procedure.startsWith("~letters.")
-
 /** Refuses a request that belongs to another partition. It has had no effect here, and no copy of it ever will. */
 export const Moved = Schema.Struct({
   service: Schema.String,

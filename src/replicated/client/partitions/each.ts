@@ -5,6 +5,7 @@
  */
 import { Effect, Result, Schema } from "effect"
 import type { Partition } from "../../../model/Partition.ts"
+import { reportEnvelope } from "../../wire/envelopes.ts"
 import * as Wire from "../../wire/partitions.ts"
 import type { Consistency } from "../calls.ts"
 import { type QueryError, Unavailable } from "../errors.ts"
@@ -16,7 +17,7 @@ export const reportOf = (
   client: Client,
   consistency: Consistency = "linearizable",
 ): Effect.Effect<Wire.Report | undefined, QueryError> =>
-  client.query({ service: Wire.service, procedure: "Report", payload: null }, consistency).pipe(
+  client.query(reportEnvelope, consistency).pipe(
     Effect.map(({ exit }) => Schema.decodeUnknownSync(Wire.Report)(exit._tag === "Success" ? exit.value : exit)),
     Effect.catchIf((error) => error._tag === "Rejected" && error.code === "NoService", () => Effect.undefined),
   )

@@ -45,6 +45,8 @@ export const fingerprintOfFields = (fields: Fields): string => `fields ${JSON.st
 
 /** All data of such a service must be rows of tables. */
 export interface Placement {
+  /** Whether stored data is that of a service like this one. It tells which of the services that a version lacks have buckets. */
+  readonly recognises: (state: Stored) => boolean
   /** It also answers for tables that only other versions have. */
   readonly bucketOfRow: (path: ReadonlyArray<string>, key: Key, row: Stored) => number
   /** The bucket of the row with a key; `undefined` if the key alone does not tell. */

@@ -20,6 +20,7 @@ import {
   accessOf,
   defectSchemaOf,
   FailsFast,
+  ForOperators,
   keysOf,
   OwnerOf,
   parseOptionsOf,
@@ -78,6 +79,7 @@ export interface Procedure {
   readonly fullName: string
   readonly isReadOnly: boolean
   readonly access: ReturnType<typeof accessOf>
+  readonly isForOperators?: boolean
   readonly actorKeys?: ReturnType<typeof keysOf>
   readonly ownerOf?: OwnerOf | undefined
   readonly failsFast?: boolean
@@ -219,6 +221,7 @@ const procedureOf = (service: Any, rpc: Rpc.Any): Procedure => {
     fullName: `${service.name}.${rpc._tag}`,
     isReadOnly: Context.get(annotations, ReadOnly),
     access: accessOf(rpc),
+    isForOperators: Context.get(annotations, ForOperators),
     actorKeys: keysOf(rpc),
     ownerOf: Context.get(annotations, OwnerOf),
     failsFast: Context.get(annotations, FailsFast),

@@ -59,6 +59,14 @@ export const NeedsToken: Context.Reference<boolean> = Context.Reference("@synod/
   defaultValue: () => false,
 })
 
+/**
+ * Marks a procedure that only operators and other nodes can call, and never within a transaction. They can call it even if it is
+ * `Internal`.
+ */
+export const ForOperators: Context.Reference<boolean> = Context.Reference("@synod/synod/replicated/ForOperators", {
+  defaultValue: () => false,
+})
+
 /** Who may call a procedure: whoever may use its service, only callers with the token, or only handlers. */
 export const accessOf = ({ annotations }: Rpc.Any): "clients" | "token" | "handlers" =>
   Context.get(annotations, Internal) ? "handlers" : Context.get(annotations, NeedsToken) ? "token" : "clients"

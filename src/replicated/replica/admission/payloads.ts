@@ -13,7 +13,6 @@ import { type Fullness, unavailable } from "../../machine/service/Service.ts"
 import type { StateMachine } from "../../machine/StateMachine.ts"
 import { maxDepth } from "../../wire/limits.ts"
 import * as messages from "../../wire/messages.ts"
-import { isOfPartitions } from "../../wire/partitions.ts"
 import { isOfOperator, noOperator } from "../../wire/rows.ts"
 import { lackOf } from "../../wire/wording.ts"
 import type { Core } from "../core.ts"
@@ -77,10 +76,10 @@ export const checkPayload = (
     if (!machine.isStored && isOfOperator(request)) return { problem: noOperator, code: "Unsupported" }
     return { problem: located, code: machine.services.has(service) ? "NoProcedure" : "NoService" }
   }
-  const { access, actorKeys, fullName, isReadOnly, payload: codec } = located.procedure
+  const { access, actorKeys, fullName, isForOperators, isReadOnly, payload: codec } = located.procedure
   // The port asks for the operator's token, but does not look inside a transaction. A log of commands cannot split.
   const isByOperator = request.guest === undefined && !("transaction" in request) && machine.isStored
-  if (isOfPartitions(request) ? !isByOperator : access === "handlers") {
+  if (isForOperators === true ? !isByOperator : access === "handlers") {
     return { problem: `${fullName} is internal: ${onlyForHandlers}`, code: "Forbidden" }
   }
   if (access === "token" && request.guest !== undefined) {

@@ -177,10 +177,11 @@ class Parts {
 
   /** Every node gets each bundle, so only the primary counts its calls. */
   private callsIn(request: Request): number {
-    if (request._tag !== "Submit") return isTraffic(request) ? 1 : 0
+    const counts = (one: Request) => isTraffic(one, this.core.machine)
+    if (request._tag !== "Submit") return counts(request) ? 1 : 0
     if (!this.leads) return 0
     const verified = this.bundles.verify(request.bundle)
-    return typeof verified === "string" ? 0 : verified.requests.filter(isTraffic).length
+    return typeof verified === "string" ? 0 : verified.requests.filter(counts).length
   }
 
   onLeader(leader: NodeId | null): Effect.Effect<void> {

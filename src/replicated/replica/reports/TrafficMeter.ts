@@ -4,10 +4,10 @@
  *
  * @module
  */
+import { ownerOf } from "../../machine/Ownership.ts"
+import type { StateMachine } from "../../machine/StateMachine.ts"
 import { tagOf } from "../../wire/envelopes.ts"
 import type { Request, Response } from "../../wire/messages.ts"
-import * as Partitions from "../../wire/partitions.ts"
-import { isOfOperator } from "../../wire/rows.ts"
 import type { Traffic } from "../../wire/Status.ts"
 
 /** A measurement ends this long after its latest reading. */
@@ -18,12 +18,15 @@ const bucketsPerDoubling = 8
 
 const shortestMs = 0.01
 
-/** Whether a request is a call or a read of a service. Requests about rows and members do not count. */
-export const isTraffic = (request: Request): boolean => {
+/** Whether a request is a call or a read of a service. Requests of operators and about partitions do not count. */
+export const isTraffic = (request: Request, { services }: StateMachine): boolean => {
   if (request._tag !== "Call" && request._tag !== "Query") return false
   const control = tagOf(request)
   if (control !== undefined) return control === "Enlist"
-  return !isOfOperator(request) && request.service !== Partitions.service && !Partitions.isOfPartitions(request)
+  const service = services.get(request.service)?.service
+  if (service === undefined || ownerOf(service) !== undefined) return false
+  const procedure = service.procedures.get(request.procedure)
+  return procedure !== undefined && procedure.isForOperators !== true
 }
 
 interface Measurement {

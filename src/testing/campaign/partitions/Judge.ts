@@ -17,7 +17,7 @@ import { LeaderEvaluator, type Policy } from "../../../replicated/machine/Leader
 import { placementOf } from "../../../replicated/machine/service/Placement.ts"
 import { StateMachine } from "../../../replicated/machine/StateMachine.ts"
 import type { WriteSet } from "../../../replicated/machine/WriteSet.ts"
-import * as Wire from "../../../replicated/wire/partitions.ts"
+import { Partitions } from "../../../partitions/contract.ts"
 import { Calls, type HandlerAnswer, keyOf, mismatchesOf } from "../services/audit/Calls.ts"
 import { Journal, type Read } from "../services/audit/Journal.ts"
 import { checkOf, problemWith, requestOf } from "../services/audit/Replay.ts"
@@ -43,7 +43,7 @@ const noting = (note: (batch: Batch, writes: Writes) => void): typeof LeaderEval
     }
 
     protected override execute(...given: Parameters<LeaderEvaluator["execute"]>) {
-      this.#isSplitting = given[0].service === Wire.service
+      this.#isSplitting = given[0].service === Partitions.name
       const answer = super.execute(...given)
       this.#isSplitting = false
       return answer
@@ -106,9 +106,9 @@ export class Judge {
         const call = entries.get(requestOf(kept))
         if (call === undefined || call.transaction !== undefined || isRefusal(exit)) continue
         this.#answers.toCalls.push({ key: keyOf(machine, call), position: journal.position, exit })
-        if (call.service === Wire.service && exit._tag === "Success") onStep(call.procedure, target)
+        if (call.service === Partitions.name && exit._tag === "Success") onStep(call.procedure, target)
       }
-      if (writeSet.services.some(({ service }) => service === Wire.service)) this.#checkSplit(number, machine)
+      if (writeSet.services.some(({ service }) => service === Partitions.name)) this.#checkSplit(number, machine)
     }
     const answered = (machine: StateMachine, [located, procedure, decoded]: Read["asked"], exit: Read["exit"]) => {
       const [service, payload] = [located.service.service.name, located.procedure.payload.encode(decoded)]
