@@ -31,6 +31,7 @@ import { type Draft, type Entry, type EntryKey, Outbox } from "./Outbox.ts"
 import { migrationsOf, PayloadMigrations } from "./PayloadMigrations.ts"
 import { share, type Shared, type SharedTable, type StoredRow, type Wrapping, wrappingOf } from "./tables.ts"
 import type { StateIndexes } from "./types.ts"
+import { withMarks } from "./placement.ts"
 
 /** The part of the state that belongs to Synod. */
 export interface System extends Channels.Channels {
@@ -124,7 +125,7 @@ export class Type {
     const ofState = migrations.filter((step) => step?.table === undefined)
     this.layout = ofState.length
     this.renames = once(() => new Renames(ofState))
-    this.keyWithMarks = `${keys.shape}, with marks`
+    this.keyWithMarks = withMarks(keys.shape)
     this.awaited = new Set(awaited)
     this.states = wrappingOf(keys, state, `the state of the actor "${name}"`)
     this.initial = initialOf(state, storage.state === undefined ? {} : storage.initial, refuse)

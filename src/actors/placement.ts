@@ -86,6 +86,9 @@ const mayHaveRouted = (receiver: string, state: Stored | undefined): boolean => 
   return outbox.size > maxScannedEntries || Iterable.some(outbox.entries(), ([, row]) => isReceived(row.stored))
 }
 
+/** What a state stores for the shape of its keys, once it has marks of deleted actors. */
+export const withMarks = (shape: string): string => `${shape}, with marks`
+
 /** `receivers` are the types to which its actors can send. */
 export const placementOf = (contract: Contract, receivers: ReadonlyMap<string, Contract>): Placement => {
   const { bucketOf, keys, partitionKey } = contract
@@ -114,6 +117,10 @@ export const placementOf = (contract: Contract, receivers: ReadonlyMap<string, C
         partitionKey.mindsOrderOf(key)
       ),
     recognises: (state) => partAt(state, ["system", "outbox"]) !== undefined,
+    hasOtherKeys: (state) => {
+      const shape = partAt(state, ["system", "key"])
+      return shape !== undefined && shape !== keys.shape && shape !== withMarks(keys.shape)
+    },
     bucketOfRow: ([table, inner], key, row) => table === "system" ? ofSystem(inner, partsOf(key), row) : ofOwnRow(key),
     bucketAt: ([table], key) => table === "system" ? undefined : ofOwnRow(key),
     mayHaveRouted: (receiver, state) => receivers.has(receiver) && mayHaveRouted(receiver, state),

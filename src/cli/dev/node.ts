@@ -8,7 +8,6 @@ import { join } from "node:path"
 import process from "node:process"
 import { Console, Effect } from "effect"
 import { makeDataDirectory, writing } from "../../internal/files.ts"
-import { saysKeyChanged } from "../../replicated/wire/wording.ts"
 import { defaultProtocol } from "../../serve/settings/settings.ts"
 import { filesOf } from "../../storage/sqlite/files.ts"
 import { printWords } from "../output.ts"
@@ -44,7 +43,7 @@ const curesIn = (directory: string, mayMigrate: boolean): string => {
 const check = Effect.fnUntraced(function* ({ directory, migrate }: Options) {
   const findings = yield* ofSoleNode(join(directory, nodeName))
   for (const finding of findings) yield* printWords([lineOf(finding)])
-  const cures = () => curesIn(directory, !findings.some(({ text }) => saysKeyChanged(text)))
+  const cures = () => curesIn(directory, !findings.some(({ hasOtherKeys }) => hasOtherKeys))
   if (findings.some(({ fails }) => fails)) return yield* Effect.as(Console.log(cures()), exitCodes.unfit)
   if (!findings.some(({ kind }) => kind === "migration")) return undefined
   return migrate ? yield* Effect.as(keepCopy(directory), undefined) : exitCodes.mustAsk

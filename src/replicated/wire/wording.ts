@@ -5,9 +5,6 @@
  * @module
  */
 
-/** Whether data is unreadable because the key of an actor has changed. No migration mends that. */
-export const saysKeyChanged = (problem: string): boolean => problem.includes("a key can never change")
-
 /** The defect of a call whose answer is too long to be kept. Logs of commands hold it, so it must not change. */
 export const tooLongToKeep = (length: number, maxLength: number): string =>
   `its answer is ${length} characters of JSON; at most ${maxLength} can be kept`

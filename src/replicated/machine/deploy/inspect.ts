@@ -59,6 +59,7 @@ export interface Report {
   readonly migrations: ReadonlyArray<string>
   /** Why it cannot serve at all, even after those. */
   readonly obstacle: string | undefined
+  readonly hasOtherKeys: boolean
   readonly tables: ReadonlyArray<TableReport>
   /** The stored tables with rows that its Schema does not name, in words. */
   readonly unnamed: ReadonlyArray<string>
@@ -231,5 +232,12 @@ export function* inspect(present: StoredState, isAhead = false, meter: Meter = n
     tables.push(...yield* inspectInner(inner, state.reader))
   }
   const obstacle = meter.hasStopped && !isAhead ? undefined : state.obstacle?.why
-  return { migrations: present.pending.map(({ name }) => name), obstacle, tables, unnamed: unnamedIn(state) }
+  const { hasOtherKeys } = state
+  return {
+    migrations: present.pending.map(({ name }) => name),
+    obstacle,
+    hasOtherKeys,
+    tables,
+    unnamed: unnamedIn(state),
+  }
 }

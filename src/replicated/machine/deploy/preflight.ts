@@ -34,6 +34,8 @@ export interface Finding {
   /** Whether calls would fail because of it, might get other results, or could no longer reach some rows. */
   readonly fails: boolean
   readonly text: string
+  /** Present if the data is unreadable because the key of its actors has changed. No migration mends that. */
+  readonly hasOtherKeys?: true
 }
 
 /** What a deploy would meet, and how much was looked at. */
@@ -59,16 +61,18 @@ const ofTable = ({ collisions, dropped, rebuilt, refused, rows, table }: TableRe
   ...listed(collisions, "collision", table),
 ]
 
-const ofReport = ({ migrations, obstacle, tables, unnamed }: Report): ReadonlyArray<OfService> =>
-  obstacle !== undefined ? [{ kind: "unreadable", fails: true, text: obstacle }] : [
-    ...migrations.map((name): OfService => ({
-      kind: "migration",
-      fails: false,
-      text: `the migration "${name}" will run; after that, a version without it cannot serve`,
-    })),
-    ...tables.flatMap(ofTable),
-    ...unnamed.map((text): OfService => ({ kind: "unserved", fails: true, text })),
-  ]
+const ofReport = ({ hasOtherKeys, migrations, obstacle, tables, unnamed }: Report): ReadonlyArray<OfService> =>
+  obstacle !== undefined
+    ? [{ kind: "unreadable", fails: true, text: obstacle, ...hasOtherKeys && { hasOtherKeys } }]
+    : [
+      ...migrations.map((name): OfService => ({
+        kind: "migration",
+        fails: false,
+        text: `the migration "${name}" will run; after that, a version without it cannot serve`,
+      })),
+      ...tables.flatMap(ofTable),
+      ...unnamed.map((text): OfService => ({ kind: "unserved", fails: true, text })),
+    ]
 
 /** Less is not worth a note. */
 const minNotedBytes = 2 ** 20

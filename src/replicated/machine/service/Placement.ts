@@ -47,6 +47,8 @@ export const fingerprintOfFields = (fields: Fields): string => `fields ${JSON.st
 export interface Placement {
   /** Whether stored data is that of a service like this one. It tells which of the services that a version lacks have buckets. */
   readonly recognises: (state: Stored) => boolean
+  /** Whether stored data has keys of another shape than this version's. No migration mends that. */
+  readonly hasOtherKeys: (state: Stored | undefined) => boolean
   /** It also answers for tables that only other versions have. */
   readonly bucketOfRow: (path: ReadonlyArray<string>, key: Key, row: Stored) => number
   /** The bucket of the row with a key; `undefined` if the key alone does not tell. */

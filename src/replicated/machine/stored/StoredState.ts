@@ -11,7 +11,6 @@ import { partAt } from "../../../model/storable/Storable.ts"
 import type { Key } from "../../../model/table/Key.ts"
 import { lentRows, noKeys, Row, type Rows, type Stored } from "../../../model/table/Rows.ts"
 import { TableValue } from "../../../model/table/value.ts"
-import { saysKeyChanged } from "../../wire/wording.ts"
 import { type Codec, type Context, faultOf, type Pair } from "../codec/Codec.ts"
 import type { PlacedTable } from "../codec/Codecs.ts"
 import { limitsAt } from "../codec/StateLimits.ts"
@@ -300,6 +299,10 @@ export class StoredState extends State implements Data {
     }
   }
 
+  get hasOtherKeys(): boolean {
+    return this.service.placement?.hasOtherKeys(this.stored) === true
+  }
+
   /** A stop that native or simulated code has turned into an error is no fault of the data. */
   private loadOnce(): { readonly value: unknown } | Obstacle {
     const loaded = this.loaded ?? this.load(this.reader)
@@ -321,7 +324,7 @@ export class StoredState extends State implements Data {
       return this.view
     } catch (error) {
       const fault = faultOf(error)
-      const mend = saysKeyChanged(fault) ? "" : "let the Schema accept it, add a migration, or "
+      const mend = this.hasOtherKeys ? "" : "let the Schema accept it, add a migration, or "
       const cure = `The data is kept: ${mend}start the version that wrote it`
       return { why: `this version of service "${name}" cannot read its data: ${fault}. ${cure}`, isLasting: true }
     }
