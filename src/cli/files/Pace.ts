@@ -4,7 +4,9 @@
  *
  * @module
  */
-import { Array as Arr, Duration, Effect, Predicate } from "effect"
+import { Array as Arr, Duration, Effect } from "effect"
+import { hasCode } from "../../replicated/client/errors.ts"
+import { RowsRefused } from "../../replicated/wire/rows.ts"
 
 /** Below the least, a slow network would cost more than it saves. */
 const [minRows, maxRows] = [16, 250]
@@ -13,7 +15,7 @@ const [minRows, maxRows] = [16, 250]
 const targetMs = 1000
 
 const isOverrun = (error: unknown): boolean =>
-  Predicate.hasProperty(error, "problem") && String(error.problem).includes("it was stopped after ")
+  error instanceof RowsRefused ? error.code === "Overrun" : hasCode(error, "NoTime")
 
 /** The size of the next batch. */
 export class Pace {

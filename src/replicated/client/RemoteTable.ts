@@ -4,6 +4,7 @@
  * @module
  */
 import { Effect, Schema } from "effect"
+import { codeOfDefect } from "../wire/codes.ts"
 import { tagOf, wrap } from "../wire/envelopes.ts"
 import type { Exit } from "../wire/messages.ts"
 import * as Wire from "../wire/rows.ts"
@@ -54,9 +55,9 @@ const answerOf = <A, E extends CallError>(
   Effect.flatMap(Effect.mapError(asked, explained), (exit) => {
     if (exit._tag === "Success") return Effect.succeed(Schema.decodeUnknownSync(success)(exit.value))
     if (exit._tag === "Failure") return Effect.fail(Schema.decodeUnknownSync(RowsRefused)(exit.error))
-    return Effect.fail(
-      new RowsRefused({ reason: "Conflict", problem: `the code of the service has failed: ${exit.defect}` }),
-    )
+    const code = codeOfDefect(exit.defect)
+    const problem = `the code of the service has failed: ${exit.defect}`
+    return Effect.fail(new RowsRefused({ reason: "Conflict", problem, ...code && { code } }))
   })
 
 export const directoryAt = (client: Client): Read<Wire.Directory> =>

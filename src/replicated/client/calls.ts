@@ -11,6 +11,7 @@ import { invariant, violated } from "../../internal/invariant.ts"
 import type { Timers } from "../../internal/time/Timers.ts"
 import * as JsonLength from "../../model/JsonLength.ts"
 import type { Caller } from "../wire/calls.ts"
+import { codeOfDefect } from "../wire/codes.ts"
 import { tagOf } from "../wire/envelopes.ts"
 import {
   type Answered,
@@ -22,7 +23,6 @@ import {
   type Query,
   type Request,
 } from "../wire/messages.ts"
-import { saysTooLongToKeep } from "../wire/wording.ts"
 import {
   type CallError,
   OutcomeUnknown,
@@ -193,7 +193,7 @@ export class PendingCall extends CallerRequest<Exit, CallError> {
   }
 
   private takeExit(exit: Exit): void {
-    if (exit._tag === "Died" && saysTooLongToKeep(exit.defect)) {
+    if (exit._tag === "Died" && codeOfDefect(exit.defect) === "TooLarge") {
       const { procedure, service } = this.procedure
       const problem = `${exit.defect}: return less, or read it in pages`
       return this.finish(Effect.fail(new Rejected({ service, procedure, problem, code: "TooLarge" })))

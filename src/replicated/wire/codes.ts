@@ -1,6 +1,6 @@
 /**
- * Gives every refusal a code. Nodes send one, except older nodes, and those that must all sign the same answer. So only this
- * file reads their sentences, and those must not change.
+ * Gives every refusal a code. Nodes send one, except older nodes, and those that must all sign the same answer. A defect has
+ * none either, because logs and sessions keep only its text. So only this file reads their sentences, and those must not change.
  *
  * @module
  */
@@ -34,6 +34,12 @@ export const codeOfRefusal = ({ code, moved, why }: Pick<Unavailable, "code" | "
   if (isRefusalCode(code)) return code
   if (moved !== undefined) return "Moved"
   return saysNoProcedure(why) ? "NoProcedure" : "Refused"
+}
+
+/** The code of a defect that Synod itself has caused: the answer is too long to be kept, or the run took too long. */
+export const codeOfDefect = (defect: string): "TooLarge" | "Overrun" | undefined => {
+  if (/^its answer is \d+ characters of JSON; at most \d+ can be kept$/.test(defect)) return "TooLarge"
+  return defect.includes("it was stopped after ") ? "Overrun" : undefined
 }
 
 /** Whether a partition has refused a row because another one owns it. */

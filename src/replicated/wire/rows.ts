@@ -148,7 +148,11 @@ export const statuses = { Invalid: 400, Protected: 403, NotFound: 404, Conflict:
 export class RowsRefused extends Schema.TaggedError<RowsRefused>()("RowsRefused", {
   reason: Schema.Literals(["Invalid", "Protected", "NotFound", "Conflict", "Changed", "Unsupported"]),
   problem: Schema.String,
-  /** "Moved" if another partition owns the row. A client follows that by itself. */
+  /**
+   * - "Moved": another partition owns the row. A client follows that by itself.
+   * - "Overrun": the request was stopped, because it took too long.
+   * - "TooLarge": its answer exceeds a limit.
+   */
   code: Schema.optionalKey(Schema.String),
   /** The position in its batch of the first row that is at fault, from 0, and its faults. */
   at: Schema.optionalKey(Schema.Natural),

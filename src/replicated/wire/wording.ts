@@ -1,6 +1,5 @@
 /**
- * The words of refusals that several programs share. The `says` functions recognise words that nodes of every version
- * use, so those must not change.
+ * The words of refusals that several programs share.
  *
  * @module
  */
@@ -8,10 +7,6 @@
 /** The defect of a call whose answer is too long to be kept. Logs of commands hold it, so it must not change. */
 export const tooLongToKeep = (length: number, maxLength: number): string =>
   `its answer is ${length} characters of JSON; at most ${maxLength} can be kept`
-
-/** Whether a call has died of that. */
-export const saysTooLongToKeep = (defect: string): boolean =>
-  /^its answer is \d+ characters of JSON; at most \d+ can be kept$/.test(defect)
 
 const deleting = "delete data that is no longer needed (synod kv delete, synod workflows purge, synod queues purge)"
 
