@@ -10,11 +10,11 @@ import {
   Change,
   ChangeRefused,
   type Health,
-  lacksOnlyVotes,
-  lacksQuorum,
   missingMajority,
   quorumOf,
   type Roster,
+  Shortage,
+  shortageOf,
 } from "../model/Reconfiguration.ts"
 import * as View from "../model/View.ts"
 import * as Members from "../replicated/client/Members.ts"
@@ -22,11 +22,12 @@ import { logs } from "./lazyLogs.ts"
 import { print } from "./output.ts"
 import { tableOf } from "./table.ts"
 
-/** The members that seem to be away may be well, and serve without the node that says so. */
-const cureOfNoMajority = "Start the members that are down. If they run, give their addresses by --nodes. " +
-  "Only if their disks are lost, see synod members recover --help."
-
-const cureOfNoVotes = "All members run: synod status says what they wait for."
+const cures: Record<Shortage, string> = {
+  // The members that seem to be away may be well, and serve without the node that says so.
+  members: "Start the members that are down. If they run, give their addresses by --nodes. " +
+    "Only if their disks are lost, see synod members recover --help.",
+  votes: "All members run: synod status says what they wait for.",
+}
 
 const roleOf = ({ leader, view }: Roster, { lag, node, votes }: Health): string => {
   const learner = View.find(view.learners, node)
@@ -44,8 +45,7 @@ export const summaryOf = (roster: Roster): string => {
   }
   const missing = missingMajority(roster)
   if (missing !== undefined) {
-    const isOneAway = nodes.some(({ node, state }) => state === "away" && View.find(members, node) !== undefined)
-    return `${view} No ${quorumOf(roster)} answers: ${missing}. ${isOneAway ? cureOfNoMajority : cureOfNoVotes}`
+    return `${view} No ${quorumOf(roster)} answers: ${missing}. ${cures[shortageOf(roster)]}`
   }
   if (roster.leader === null) {
     return `${view} No leader is known, so nothing is served. If this lasts, synod status says why.`
@@ -91,11 +91,12 @@ const howToUndo = (change: Change): string => {
 export class ChangeUnconfirmed extends Schema.TaggedError<ChangeUnconfirmed>()("ChangeUnconfirmed", {
   change: Change,
   problem: Schema.String,
+  shortage: Schema.optional(Shortage),
 }) {
   override get message(): string {
-    const { change, problem } = this
-    const cause = lacksQuorum(problem)
-      ? `For now ${problem}. ${lacksOnlyVotes(problem) ? cureOfNoVotes : cureOfNoMajority}`
+    const { change, problem, shortage } = this
+    const cause = shortage !== undefined
+      ? `For now ${problem}. ${cures[shortage]}`
       : `The cluster has not answered in time (${problem}).`
     return `the change is not confirmed, but may still take effect. ${cause} Once the cluster answers, synod members ` +
       `shows whether it has. To finish it, repeat the command. To undo it, ${howToUndo(change)}.`
@@ -110,7 +111,7 @@ export const change = (asked: Change) =>
   }).pipe(
     Effect.mapError((error) =>
       error._tag === "Unavailable" && error.mayTakeEffect === true
-        ? new ChangeUnconfirmed({ change: asked, problem: error.problem })
+        ? new ChangeUnconfirmed({ change: asked, problem: error.problem, shortage: error.shortage })
         : error
     ),
   )
@@ -120,7 +121,7 @@ const explain = Effect.fnUntraced(function* (protocol: string, refusal: ChangeRe
   const { successorNamed } = yield* logs
   yield* Effect.catchTag(successorNamed(protocol), "UnknownProtocol", () => refusal)
   const cure = `For ${protocol}, each node needs this program and the setting variants = "all"`
-  return yield* new ChangeRefused({ problem: `${refusal.problem}. ${cure}` })
+  return yield* new ChangeRefused({ ...refusal, problem: `${refusal.problem}. ${cure}` })
 })
 
 /** Changes the protocol. The cluster decides which names there are. */
@@ -128,5 +129,5 @@ export const changeProtocol = (protocol: string) =>
   Effect.catchTag(
     change({ _tag: "Protocol", protocol }),
     "ChangeRefused",
-    (refusal) => /^there is no protocol| cannot run /.test(refusal.problem) ? explain(protocol, refusal) : refusal,
+    (refusal) => refusal.code === "NoProtocol" ? explain(protocol, refusal) : refusal,
   )

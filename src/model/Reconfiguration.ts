@@ -74,12 +74,28 @@ export const noMajority = "no majority"
 export const quorumOf = ({ tolerance }: Pick<Roster, "tolerance">): string =>
   tolerance === undefined ? "majority" : "quorum"
 
-/** Whether the `problem` of an error says that a change has found too few members. */
+/**
+ * Whether the `problem` of an error says that a change has found too few members.
+ *
+ * @deprecated Use the `shortage` of `Unavailable`.
+ */
 export const lacksQuorum = (problem: string): boolean => problem.includes(noMajority) || problem.includes("no quorum")
 
-/** Whether such a `problem` says that all members run, but some have no vote. */
+/**
+ * Whether the `problem` of an error says that all members run, but some have no vote.
+ *
+ * @deprecated Use the `shortage` of `Unavailable`.
+ */
 export const lacksOnlyVotes = (problem: string): boolean =>
   problem.includes("has no vote yet") && !problem.includes("does not reach")
+
+/** What a cluster without a quorum lacks: "members" if some are away, and "votes" if all run, but some have no vote. */
+export const Shortage = Schema.Literals(["members", "votes"])
+export type Shortage = typeof Shortage.Type
+
+/** The shortage of a roster that has no quorum. */
+export const shortageOf = ({ nodes, view: { members } }: Roster): Shortage =>
+  nodes.some(({ node, state }) => state === "away" && find(members, node) !== undefined) ? "members" : "votes"
 
 /** Why the node that answers finds too few members that vote; `undefined` if it finds enough, or may. */
 export const missingMajority = (roster: Roster): string | undefined => {
@@ -106,7 +122,11 @@ export const missingMajority = (roster: Roster): string | undefined => {
 }
 
 /** A change is impossible, or would cost the cluster its majority or its data. `problem` says what to do first. */
-export class ChangeRefused extends Schema.TaggedError<ChangeRefused>()("ChangeRefused", { problem: Schema.String }) {
+export class ChangeRefused extends Schema.TaggedError<ChangeRefused>()("ChangeRefused", {
+  problem: Schema.String,
+  /** "NoProtocol" if some node lacks the protocol that was asked for. A later version may have further codes. */
+  code: Schema.optionalKey(Schema.String),
+}) {
   override get message(): string {
     return `the change is refused: ${this.problem}`
   }

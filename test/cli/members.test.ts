@@ -65,9 +65,17 @@ describe("synod members", () => {
 
 it("a change that lacks votes although all members run does not advise starting them", () => {
   const problem = "there is no quorum: sequencer needs its leader, and b has no vote yet"
-  const { message } = new Members.ChangeUnconfirmed({ change: { _tag: "Remove", node: id("c") }, problem })
+  const change = { _tag: "Remove", node: id("c") } as const
+  const { message } = new Members.ChangeUnconfirmed({ change, problem, shortage: "votes" })
   expect(message).toContain("All members run")
 })
+
+it.effect("a change to a protocol that the nodes lack is refused with a code", () =>
+  simulate(Effect.gen(function* () {
+    const refusal = Effect.flip(Members.change({ _tag: "Protocol", protocol: "zab" }))
+    const check = Effect.map(Effect.orDie(refusal), (error) => expect(error).toMatchObject({ code: "NoProtocol" }))
+    yield* (yield* split("abc"))("a", check)
+  })))
 
 describe("synod members remove", () => {
   const removeC = Members.change({ _tag: "Remove", node: id("c") })

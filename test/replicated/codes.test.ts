@@ -2,7 +2,8 @@
 import { expect, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { ReplicatedClient } from "@synod/synod"
-import { codeOfRejection } from "../../src/replicated/wire/codes.ts"
+import { ChangeRefused } from "../../src/model/Reconfiguration.ts"
+import { codeOfRejection, withCodeOfChange } from "../../src/replicated/wire/codes.ts"
 import { inCluster } from "../actors/fixture.ts"
 
 const put = { service: "Inbox", procedure: "Put", payload: { key: "ann", payload: { text: "hi" } } }
@@ -21,6 +22,14 @@ inCluster("each rejection has its code, and a client finds the usual ones in the
     expect(error).toMatchObject({ _tag: "Rejected", code })
     expect(codeOfRejection({ _tag: "Invalid", problem: Reflect.get(error, "problem") })).toBe(code)
   }
+})
+
+it.each([
+  ['there is no protocol "zab". Choose from multi-paxos, raft', "NoProtocol"],
+  ["b, c cannot run chain. First give all nodes the same program and settings", "NoProtocol"],
+  ["b may not know chain. First start or remove what is away", undefined],
+])("an older node's refusal of a change gets its code: %s", (problem, code) => {
+  expect(withCodeOfChange(new ChangeRefused({ problem })).code).toBe(code)
 })
 
 it("a code of a later version counts as none", () => {

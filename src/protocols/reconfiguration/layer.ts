@@ -315,7 +315,9 @@ const serveChanges: (
       const isCurrent = [...found.reports.values()].some(({ chosen, view }) => view === number && chosen >= slot)
       if (!isCurrent || (yield* views.current).number !== number) return progress("waiting for the next view to start")
       const step = yield* unlessHindered(plan(found, change), found, checks)
-      if (step._tag === "Refuse") return yield* new ChangeRefused({ problem: step.note })
+      if (step._tag === "Refuse") {
+        return yield* new ChangeRefused({ problem: step.note, ...step.code && { code: step.code } })
+      }
       if (step._tag === "Done") return progress(step.note, true)
       if (step._tag === "Seal") yield* propose(step.next)
       return isBegun(found.view, change) ? { ...progress(step.note), isBegun: true } : progress(step.note)

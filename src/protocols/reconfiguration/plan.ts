@@ -69,12 +69,14 @@ export const whereMembersRun = ({ reports, view }: Survey): ReadonlyArray<View.M
 
 /** The next step of a change. */
 export type Plan =
-  | { readonly _tag: "Done" | "Wait" | "Refuse"; readonly note: string }
+  | { readonly _tag: "Done" | "Wait"; readonly note: string }
+  | { readonly _tag: "Refuse"; readonly note: string; readonly code?: "NoProtocol" }
   | { readonly _tag: "Seal"; readonly note: string; readonly next: View.Proposal }
 
 const done = (note: string): Plan => ({ _tag: "Done", note })
 const wait = (note: string): Plan => ({ _tag: "Wait", note })
 const refuse = (note: string): Plan => ({ _tag: "Refuse", note })
+const noProtocol = (note: string): Plan => ({ _tag: "Refuse", note, code: "NoProtocol" })
 
 const list = (contacts: ReadonlyArray<View.Contact>): string => View.namesOf(contacts).join(", ")
 
@@ -311,7 +313,7 @@ const unfit = (
   const lacking = nodes.filter(({ node }) => !(reports.get(node)?.protocols?.includes(name) ?? isCommon))
   const silent = lacking.filter(({ node }) => !reports.has(node))
   if (silent.length > 0) return refuse(`${list(silent)} may not know ${name}. First start or remove what is away`)
-  return lacking.length === 0 ? undefined : refuse(
+  return lacking.length === 0 ? undefined : noProtocol(
     `${list(lacking)} cannot run ${name}. First give all nodes the same program and settings`,
   )
 }
@@ -329,7 +331,7 @@ const changeProtocol = (survey: Survey, protocol: string): Plan => {
     const meant = [...names].find((name) => isOneTypoApart(name, protocol))
     const hint = meant === undefined ? "" : `. Did you mean ${meant}?`
     return (names.has(protocol) ? unfit(survey, { name: protocol, isCommon: false, problem: undefined }) : undefined) ??
-      refuse(`there is no protocol "${protocol}". Choose from ${[...names].join(", ")}${hint}`)
+      noProtocol(`there is no protocol "${protocol}". Choose from ${[...names].join(", ")}${hint}`)
   }
   return unfit(survey, known) ?? seal(survey, { protocol }, `changing from ${view.protocol} to ${protocol}`)
 }

@@ -11,8 +11,10 @@ import {
   type Progress,
   quorumOf,
   type Roster,
+  shortageOf,
 } from "../../model/Reconfiguration.ts"
 import type { SchemaCodec } from "../../runtime/SchemaCodec.ts"
+import { withCodeOfChange } from "../wire/codes.ts"
 import type { OfMembers } from "../wire/control.ts"
 import { wrap } from "../wire/envelopes.ts"
 import * as Wire from "../wire/members.ts"
@@ -41,7 +43,8 @@ const ask = Effect.fnUntraced(function* <A>(request: OfMembers, success: SchemaC
       ({ message }) => new Rejected({ service, procedure, problem: message, code: "BadRequest" }),
     )
   if (exit._tag === "Died") return yield* Effect.die(new Error(exit.defect))
-  return exit._tag === "Success" ? yield* read(success, exit.value) : yield* (yield* read(Wire.refusal, exit.error))
+  if (exit._tag === "Success") return yield* read(success, exit.value)
+  return yield* withCodeOfChange(yield* read(Wire.refusal, exit.error))
 })
 
 /** The roster of the node that the client happens to talk to. With `needsMajority`, of one that finds a majority. */
@@ -77,23 +80,21 @@ const slowStep = "1 second"
  */
 const step = Effect.fnUntraced(
   function* (change: Change, isFirst: boolean, onStall: (progress: Progress) => Effect.Effect<unknown>) {
-    let missing: string | undefined
+    let cause: Pick<Unavailable, "problem" | "shortage"> | undefined
     const diagnose = Effect.flatMap(rosterOf(), (roster) => {
       const why = missingMajority(roster)
-      missing = why && `${quorumOf(roster)}: ${why}`
-      const note = `waiting for a ${missing}`
-      return missing === undefined ? Effect.void : onStall({ isDone: false, view: roster.view.number, note })
+      cause = undefined
+      if (why === undefined) return Effect.void
+      const missing = `${quorumOf(roster)}: ${why}`
+      cause = { problem: `there is no ${missing}`, shortage: shortageOf(roster) }
+      return onStall({ isDone: false, view: roster.view.number, note: `waiting for a ${missing}` })
     })
     // A failed diagnosis changes nothing: the step reports its own error.
     yield* Effect.forkScoped(Effect.forever(Effect.delay(Effect.ignore(diagnose), slowStep)))
     return yield* Effect.catchTag(
       ask({ _tag: "ChangeMembers", change }, Wire.progress),
       "Unavailable",
-      ({ mayTakeEffect = !isFirst, problem }) =>
-        new Unavailable({
-          problem: missing === undefined ? problem : `there is no ${missing}`,
-          mayTakeEffect,
-        }),
+      ({ mayTakeEffect = !isFirst, problem }) => new Unavailable({ problem, mayTakeEffect, ...cause }),
     )
   },
   Effect.scoped,

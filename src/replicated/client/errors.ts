@@ -4,6 +4,7 @@
  * @module
  */
 import { Schema } from "effect"
+import { Shortage } from "../../model/Reconfiguration.ts"
 import { codeOfRefusal } from "../wire/codes.ts"
 import { RefusalCode, RejectionCode, type Unavailable as Refusal } from "../wire/messages.ts"
 import { Moved } from "../wire/partitions.ts"
@@ -25,6 +26,8 @@ const isAboutSetup = (problem: string): boolean =>
 export class Unavailable extends Schema.TaggedError<Unavailable>()("Unavailable", {
   problem: Schema.String,
   mayTakeEffect: Schema.optionalKey(Schema.Boolean),
+  /** What the cluster lacks, if a change of the members or the protocol has found no quorum. */
+  shortage: Schema.optionalKey(Shortage),
   /** The cluster has refused the call for now, and other nodes would too. */
   isRefused: Schema.optionalKey(Schema.Boolean),
   /**

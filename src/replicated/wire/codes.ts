@@ -5,6 +5,7 @@
  * @module
  */
 import { Schema } from "effect"
+import { ChangeRefused } from "../../model/Reconfiguration.ts"
 import { type Invalid, RefusalCode, RejectionCode, type Unavailable } from "./messages.ts"
 import { noOperator, notOwned, noWriteSets, type RowsRefused } from "./rows.ts"
 
@@ -35,6 +36,12 @@ export const codeOfRefusal = ({ code, moved, why }: Pick<Unavailable, "code" | "
   if (moved !== undefined) return "Moved"
   return saysNoProcedure(why) ? "NoProcedure" : "Refused"
 }
+
+/** Adds the code that an older node has left out. */
+export const withCodeOfChange = (refusal: ChangeRefused): ChangeRefused =>
+  refusal.code === undefined && /^there is no protocol "| cannot run \S+\. First give /.test(refusal.problem)
+    ? new ChangeRefused({ problem: refusal.problem, code: "NoProtocol" })
+    : refusal
 
 /** The code of a defect that Synod itself has caused: the answer is too long to be kept, or the run took too long. */
 export const codeOfDefect = (defect: string): "TooLarge" | "Overrun" | undefined => {
