@@ -8,6 +8,7 @@ import type { Timers } from "../../internal/time/Timers.ts"
 import { nestsAtMost } from "../../model/Json.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { Closed } from "../../network/websocket/Closed.ts"
+import { badRequest } from "../wire/codes.ts"
 import { decodeRequests, decodeResponses, decodeWelcome, Outbox } from "../wire/frames.ts"
 import { maxDepth, maxFrameDepth } from "../wire/limits.ts"
 import { Invalid, type Request } from "../wire/messages.ts"
@@ -81,12 +82,19 @@ export const start = (
  * Why a node could not read a request. Only watches and live queries get the whole check, because it takes time, and only
  * they would be sent again for ever.
  */
-const problemWithForm = (request: Request, text: string): string | undefined => {
+const refusalOfForm = (request: Request, text: string): Invalid | undefined => {
+  const { id } = request
   const isEndless = request._tag === "Watch" || isLive(request)
   const isDeep = "payload" in request && text.length > maxFrameDepth && !nestsAtMost(request.payload, maxFrameDepth - 2)
-  if (isDeep) return `the payload nests deeper than ${maxDepth} levels; make it flatter`
+  if (isDeep) {
+    return Invalid({
+      id,
+      problem: `the payload nests deeper than ${maxDepth} levels; make it flatter`,
+      code: "BadPayload",
+    })
+  }
   const decoded = isEndless ? decodeRequests(`[${text}]`) : undefined
-  return typeof decoded === "string" ? `it is malformed: ${decoded}` : undefined
+  return typeof decoded === "string" ? badRequest(id, `it is malformed: ${decoded}`) : undefined
 }
 
 /** Sends requests. One that is too long or malformed fails here, because the node would close the connection. */
@@ -97,15 +105,15 @@ const sender = (
 ) =>
 (request: Request): void => {
   const text = JSON.stringify(request)
-  const fault = problemWithForm(request, text)
-  if (fault !== undefined) return responded(Invalid({ id: request.id, problem: fault }))
+  const refusal = refusalOfForm(request, text)
+  if (refusal !== undefined) return responded(refusal)
   // A UTF-16 unit takes at most three bytes in UTF-8. Three times the length also covers the brackets around the
   // request.
   const maxBytes = 3 * text.length
   const bytes = maxBytes < frameBytes ? maxBytes : new TextEncoder().encode(text).length + 2
   if (bytes <= frameBytes) return outbox.push(text)
   const problem = `it takes ${bytes} bytes to send, and node "${node}" takes ${frameBytes}; split it into several calls`
-  responded(Invalid({ id: request.id, problem }))
+  responded(badRequest(request.id, problem))
 }
 
 /** The problem of a connection that has ended without a close frame. */

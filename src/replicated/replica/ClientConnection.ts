@@ -22,6 +22,7 @@ import * as Provided from "../machine/callers/Provided.ts"
 import type { Fullness } from "../machine/service/Service.ts"
 import { nonceOfConnection } from "../machine/transactions/Room.ts"
 import { nonceOf } from "../wire/calls.ts"
+import { badRequest } from "../wire/codes.ts"
 import type { Connection } from "../wire/Connection.ts"
 import type { Control } from "../wire/control.ts"
 import { isOfFeed, tagOf, unwrap } from "../wire/envelopes.ts"
@@ -157,7 +158,7 @@ export class ClientConnection implements Connection {
         return this.askStatus(request)
       case "Submit":
       case "Relay":
-        return this.refuse(id, "the nodes of this cluster have no keys: connect without any")
+        return this.respond(badRequest(id, "the nodes of this cluster have no keys: connect without any"))
     }
   }
 
@@ -190,11 +191,8 @@ export class ClientConnection implements Connection {
     }
     // Each procedure of an open service has a guard. The replica's own refusal would list them all.
     if (guest !== undefined) {
-      return this.refuse(
-        id,
-        `service "${service}" has no procedure "${request.procedure}"; check its name`,
-        "NoProcedure",
-      )
+      const problem = `service "${service}" has no procedure "${request.procedure}"; check its name`
+      return this.respond(messages.Invalid({ id, problem, code: "NoProcedure" }))
     }
     if (isOfOperator(request)) {
       return admitOperator(this.with, request, this.client, (operator) => this.accept(request, operator))
@@ -212,7 +210,8 @@ export class ClientConnection implements Connection {
     checks.submit({
       payload: request.payload,
       client: `${this.number}`,
-      run: () => this.isClosed ? { problem: "its connection is closed" } : checkPayload(machine, request),
+      run: (): Checked =>
+        this.isClosed ? { problem: "its connection is closed", code: "BadRequest" } : checkPayload(machine, request),
       warn: (message) => this.with.fork(Effect.logWarning(message)),
       onParked: () => this.onParked(request.id),
       onEnd: (checked) => {
@@ -382,7 +381,7 @@ export class ClientConnection implements Connection {
     const isLater = () => viewRequests.view === undefined || viewRequests.view.number > afterView
     if (!onceIdentified) this.wait(viewRequests.waiters, isLater, answer)
     else if (this.stopAwaitingId === undefined) this.stopAwaitingId = identification.await(answer)
-    else this.refuse(id, "a connection may wait for the cluster's id only once")
+    else this.respond(badRequest(id, "a connection may wait for the cluster's id only once"))
   }
 
   /** Answers once a condition holds, unless the connection closes first. */
@@ -393,10 +392,6 @@ export class ClientConnection implements Connection {
       answer()
     })
     this.waits.add(end)
-  }
-
-  private refuse(id: number, problem: string, code: messages.RejectionCode = "BadRequest"): void {
-    this.respond(messages.Invalid({ id, problem, code }))
   }
 }
 
@@ -421,11 +416,12 @@ const entryOf = (
 ): Call | messages.Response => {
   const { id, procedure, request, service, session, settled, transaction } = call
   const { hooks, machine, maxPayloadLength } = parts
-  const problem = problemWithIndexes(call, accepted, hooks) ?? problemWithLength(length, maxPayloadLength)
-  if (problem !== undefined) return messages.Invalid({ id, problem })
+  const problem = problemWithIndexes(call, accepted, hooks)
+  if (problem !== undefined) return badRequest(id, problem)
+  if (length > maxPayloadLength) return tooLong(id, length, maxPayloadLength)
   const keys = chosenKeysOf(call, accepted)
-  if (typeof keys === "string") return messages.Invalid({ id, problem: keys })
-  if (keys !== undefined && transaction !== undefined) return messages.Invalid({ id, problem: hasKeys })
+  if (typeof keys === "string") return badRequest(id, keys)
+  if (keys !== undefined && transaction !== undefined) return badRequest(id, hasKeys)
 
   const plain: Call = { _tag: "Call", session, request, settled, service, procedure, payload: accepted.json }
   if (machine.isStored) plain[decoded] = accepted.payload
@@ -441,10 +437,10 @@ const entryOf = (
   return call.isLocal === true && machine.isStored ? { ...entry, isLocal: true } : entry
 }
 
-const problemWithLength = (length: number, maxLength: number): string | undefined =>
-  length > maxLength
-    ? `the payload is about ${length} characters of JSON; at most ${maxLength} are allowed, so split it`
-    : undefined
+const tooLong = (id: number, length: number, maxLength: number): messages.Invalid => {
+  const problem = `the payload is about ${length} characters of JSON; at most ${maxLength} are allowed, so split it`
+  return messages.Invalid({ id, problem, code: "BadPayload" })
+}
 
 /** Refuses a call for which a full node has no room, unless its answer is known or it belongs to another partition. */
 const refusalWhenFull = (

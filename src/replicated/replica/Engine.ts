@@ -20,7 +20,7 @@ export interface Interpreter {
 }
 
 /** Why a call must not go into the log. */
-export type Refusal = Pick<Unavailable, "why" | "isFinal">
+export type Refusal = Pick<Unavailable, "why" | "isFinal" | "code">
 
 /** Takes requests from a `RequestQueue`, and answers them once their batch is applied. */
 export interface Engine extends Interpreter {

@@ -7,8 +7,9 @@ import { createHash, randomBytes } from "node:crypto"
 import { isIPv6 } from "node:net"
 import * as JsonLength from "../../model/JsonLength.ts"
 import { isOfGuest } from "../wire/calls.ts"
+import { badRequest } from "../wire/codes.ts"
 import { isOfFeed } from "../wire/envelopes.ts"
-import { Invalid, needsToken, NoSession, type Request, type Response, Unavailable } from "../wire/messages.ts"
+import { needsToken, NoSession, type Request, type Response, Unavailable } from "../wire/messages.ts"
 import { isLast } from "../wire/watches.ts"
 import {
   assuredGuestRequests,
@@ -157,7 +158,7 @@ export class GuestConnection {
     if ("session" in request && !isOfGuest(request.session)) return NoSession({ id })
     const envelope = lengthOf({ ...request, payload: null })
     if (envelope > maxEnvelopeLength) {
-      return Invalid({ id, problem: `it has over ${maxEnvelopeLength} characters besides its payload; shorten it` })
+      return badRequest(id, `it has over ${maxEnvelopeLength} characters besides its payload; shorten it`)
     }
     if (_tag === "Watch" || (_tag === "Query" && request.isLive === true)) {
       const length = envelope + (_tag === "Query" ? JsonLength.of(request.payload) : 0)

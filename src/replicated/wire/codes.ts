@@ -6,8 +6,11 @@
  */
 import { Schema } from "effect"
 import { ChangeRefused } from "../../model/Reconfiguration.ts"
-import { type Invalid, RefusalCode, RejectionCode, type Unavailable } from "./messages.ts"
+import { Invalid, RefusalCode, RejectionCode, type Unavailable } from "./messages.ts"
 import { noOperator, notOwned, noWriteSets, type RowsRefused } from "./rows.ts"
+
+/** Rejects a request for a fault that has no code of its own. */
+export const badRequest = (id: number, problem: string): Invalid => Invalid({ id, problem, code: "BadRequest" })
 
 const isRejectionCode = Schema.is(RejectionCode)
 const isRefusalCode = Schema.is(RefusalCode)

@@ -8,6 +8,7 @@
 import { Cause, Exit, Predicate, Record, type Schema } from "effect"
 import type { SchemaCodec } from "../../runtime/SchemaCodec.ts"
 import type { Control, TransactionCall } from "./control.ts"
+import { badRequest } from "./codes.ts"
 import * as Members from "./members.ts"
 import { type Call, Invalid, type Query, type Request } from "./messages.ts"
 import * as Transactions from "./transactions.ts"
@@ -82,7 +83,6 @@ export type Unwrapped = Exclude<Control, TransactionCall> | (TransactionCall & {
 /** The control request in an envelope with this tag, or the response to a malformed one. */
 export const unwrap = (_tag: Control["_tag"], envelope: Call | Query): Unwrapped | Invalid => {
   const { id, payload, procedure, service } = envelope
-  const refuse = (problem: string) => Invalid({ id, problem, code: "BadRequest" })
   const read = <A>({ decode }: SchemaCodec<A>, make: (value: A) => Unwrapped) => {
     const exit = decode(payload)
     if (Exit.isSuccess(exit)) return make(exit.value)
@@ -92,17 +92,19 @@ export const unwrap = (_tag: Control["_tag"], envelope: Call | Query): Unwrapped
   if (envelope._tag === "Call") {
     if (_tag === "Enlist") return read(Transactions.call(), (call) => ({ _tag, call, envelope }))
     if (_tag === "Order") return read(Transactions.addressed(), (addressed) => ({ _tag, addressed, envelope }))
-    return refuse(`${service} has no such call: "${procedure}"`)
+    return badRequest(id, `${service} has no such call: "${procedure}"`)
   }
   switch (_tag) {
     case "Enlist":
     case "Order":
-      return refuse(`${service} has no such query: "${procedure}"`)
+      return badRequest(id, `${service} has no such query: "${procedure}"`)
     case "ListMembers":
       return { _tag, needsMajority: Predicate.hasProperty(payload, "needsMajority") }
     case "ChangeMembers": {
       const exit = Members.change.decode(payload)
-      return Exit.isSuccess(exit) ? { _tag, change: exit.value } : refuse("this node knows no such change: upgrade it")
+      return Exit.isSuccess(exit)
+        ? { _tag, change: exit.value }
+        : badRequest(id, "this node knows no such change: upgrade it")
     }
     case "EndTransaction":
       return read(Transactions.end(), (end) => ({ _tag, end }))

@@ -29,6 +29,7 @@ import * as JsonLength from "../../../model/JsonLength.ts"
 import * as SchemaCodec from "../../../runtime/SchemaCodec.ts"
 import { attributesOf, isTraced } from "../../machine/service/annotations.ts"
 import type { Compiled, Procedure } from "../../machine/service/Procedure.ts"
+import { badRequest } from "../../wire/codes.ts"
 import { maxHeadersLength } from "../../wire/limits.ts"
 import * as messages from "../../wire/messages.ts"
 import { isLive, Outdated } from "../../wire/watches.ts"
@@ -95,10 +96,10 @@ export class MiddlewareCalls {
     const { leaders: { leader }, self } = this.with
     if (_tag === "Call" && leader !== null && leader !== self) return messages.NotLeader({ id, leader })
     if (this.calls.has(id)) {
-      return messages.Invalid({ id, problem: `request ${id} has not ended; give each request a number of its own` })
+      return badRequest(id, `request ${id} has not ended; give each request a number of its own`)
     }
     if (JsonLength.of(headers) > maxHeadersLength) {
-      return messages.Invalid({ id, problem: `its headers are longer than ${maxHeadersLength} characters; send fewer` })
+      return badRequest(id, `its headers are longer than ${maxHeadersLength} characters; send fewer`)
     }
     if (this.calls.size < maxWatches) return undefined
     const limit = `this connection has ${maxWatches} requests and watches behind middleware, the most that it may have`

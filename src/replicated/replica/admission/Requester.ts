@@ -5,6 +5,7 @@
  */
 import type { Context } from "effect"
 import type * as Provided from "../../machine/callers/Provided.ts"
+import { badRequest } from "../../wire/codes.ts"
 import * as messages from "../../wire/messages.ts"
 import { isLast } from "../../wire/watches.ts"
 import type { Core } from "../core.ts"
@@ -61,9 +62,12 @@ export class Subscriptions {
   /** Begins a watch, or refuses it. `provided` comes from its middleware. */
   watch(request: messages.Watch, provided?: Context.Context<never>): void {
     const [{ epoch, from, id, service, topics }, { machine }] = [request, this.with]
-    const refuse = (problem: string) => this.respond(messages.Invalid({ id, problem }))
-    if (!machine.services.has(service)) return refuse(`there is no service "${service}"`)
-    if (this.watches.has(id)) return refuse(`watch ${id} has not ended; give each request a number of its own`)
+    if (!machine.services.has(service)) {
+      return this.respond(messages.Invalid({ id, problem: `there is no service "${service}"`, code: "NoService" }))
+    }
+    if (this.watches.has(id)) {
+      return this.respond(badRequest(id, `watch ${id} has not ended; give each request a number of its own`))
+    }
     if (this.watches.size >= maxWatches) return this.respond(tooMany(id, "watches"))
     const guard = this.guardOf(request, provided)
     const respond = guard?.respond ?? this.respond

@@ -9,6 +9,7 @@ import { withWriteSets } from "../../machine/log/ClusterVersion.ts"
 import { tablesOf } from "../../machine/operator/NamedTable.ts"
 import { Stopwatch } from "../../machine/operator/reading.ts"
 import type { StateMachine } from "../../machine/StateMachine.ts"
+import { badRequest } from "../../wire/codes.ts"
 import * as messages from "../../wire/messages.ts"
 import { Changed, type Directory, noWriteSets, Written } from "../../wire/rows.ts"
 import { isLive } from "../../wire/watches.ts"
@@ -89,7 +90,7 @@ export const admitOperator = (
   // The port does not look inside the calls of a transaction, so anybody could send such a one.
   if ("transaction" in request || isLive(request)) {
     const problem = "an operator's request cannot be part of a transaction, nor a live query: send it by itself"
-    return client.respond(messages.Invalid({ id, problem }))
+    return client.respond(badRequest(id, problem))
   }
   const refusal = refusalOf(parts, id)
   if (refusal !== undefined) return client.respond(refusal)

@@ -39,7 +39,7 @@ export interface Accepted {
 }
 
 /** An accepted payload, or an error message. */
-export type Checked = Accepted | { readonly problem: string; readonly code?: messages.RejectionCode }
+export type Checked = Accepted | { readonly problem: string; readonly code: messages.RejectionCode }
 
 const lackOfKey = (actor: string, { fields, shape }: ActorKeys): string =>
   `${actor} is an actor, so a call needs its key (${fields.length === 0 ? "null" : shape}): ` +

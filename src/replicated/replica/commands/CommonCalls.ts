@@ -12,6 +12,9 @@ import type { Catalog } from "../../wire/Status.ts"
 import type { Refusal } from "../Engine.ts"
 import type { CommonServices, Heard } from "../peers/versions.ts"
 
+/** Why another node could not apply a call. */
+type Lack = string | { readonly code: "NoProcedure"; readonly text: string }
+
 /** Calls wait so long for the catalog of a member. If it has failed since it connected, it must not hold them up. */
 const catalogTimeoutMs = 5000
 
@@ -52,7 +55,8 @@ export class CommonCalls {
     const lack = heard && this.lackOf(heard.catalog, call)
     if (lack === undefined) return undefined
     const cure = "Finish the deploy, so that all nodes run the same version (see synod status)"
-    return { why: `node "${node}" could not apply this call: ${lack}. ${cure}`, isFinal: true }
+    const { code, text } = typeof lack === "string" ? { code: "Refused", text: lack } : lack
+    return { why: `node "${node}" could not apply this call: ${text}. ${cure}`, isFinal: true, code }
   }
 
   private awaits(node: NodeId, heard: Heard | undefined): boolean {
@@ -62,7 +66,7 @@ export class CommonCalls {
     return nowMs - sinceMs < catalogTimeoutMs
   }
 
-  private lackOf(catalog: Catalog, { payload, procedure, service }: Call): string | undefined {
+  private lackOf(catalog: Catalog, { payload, procedure, service }: Call): Lack | undefined {
     const [theirs, own] = [catalog, this.services.with.own].map((services) =>
       services.find(({ name }) => name === service)
     )
@@ -73,7 +77,8 @@ export class CommonCalls {
     const what = `its "${service}" (version ${version})`
     const text = Object.hasOwn(payloads, procedure) ? payloads[procedure] : undefined
     if (text === undefined) {
-      return `${what} has no procedure "${procedure}" that ${kind === "reads" ? "only reads" : "writes"}`
+      const does = kind === "reads" ? "only reads" : "writes"
+      return { code: "NoProcedure", text: `${what} has no procedure "${procedure}" that ${does}` }
     }
     // Its handler may need a value that this node's middleware does not provide, or read it in another way.
     if (provided !== undefined && JSON.stringify(provided) !== JSON.stringify(own?.provided)) {

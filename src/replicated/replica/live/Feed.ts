@@ -9,6 +9,7 @@
  */
 import type { Core } from "../core.ts"
 import type { OfFeed } from "../../wire/control.ts"
+import { badRequest } from "../../wire/codes.ts"
 import { lengthOfText, textOfExit } from "../../wire/frames.ts"
 import { maxSharedFrameLength } from "../../wire/limits.ts"
 import { maxWaiting, type Part } from "../../wire/live.ts"
@@ -179,7 +180,7 @@ export class Feed implements Client {
   /** Takes the client's request for a part, or for a barrier. */
   ask(id: number, { _tag }: OfFeed): void {
     if (this.awaited.length + this.openBarriers >= maxWaiting) {
-      return this.respond(messages.Invalid({ id, problem: `at most ${maxWaiting} requests for answers may wait` }))
+      return this.respond(badRequest(id, `at most ${maxWaiting} requests for answers may wait`))
     }
     const enter = (ids: Array<number>) => {
       ids.push(id)

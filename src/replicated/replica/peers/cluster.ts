@@ -13,6 +13,7 @@ import { Views, type ViewsService } from "../../../protocols/Views.ts"
 import type { Founding, Restoration } from "../../machine/Batch.ts"
 import type { StateMachine } from "../../machine/StateMachine.ts"
 import type { OfMembers } from "../../wire/control.ts"
+import { badRequest } from "../../wire/codes.ts"
 import * as Members from "../../wire/members.ts"
 import * as messages from "../../wire/messages.ts"
 import { indexesPerMs } from "../limits.ts"
@@ -64,7 +65,7 @@ export class ViewRequests {
     const answered = (exit: messages.Exit) => messages.Answered({ id, exit, ageMs: 0 })
     if (views === undefined) {
       const problem = this.view === undefined ? withoutViews : keepsMembers(this.view)
-      return Effect.succeed(messages.Invalid({ id, problem }))
+      return Effect.succeed(badRequest(id, problem))
     }
     if (request._tag === "ListMembers") {
       return Effect.map(views.roster, (roster) => {

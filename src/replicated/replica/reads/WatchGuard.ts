@@ -5,6 +5,7 @@
  */
 import type { Context } from "effect"
 import type { Located } from "../../machine/MachineState.ts"
+import { badRequest } from "../../wire/codes.ts"
 import * as messages from "../../wire/messages.ts"
 import { isLast } from "../../wire/watches.ts"
 import type { Core } from "../core.ts"
@@ -31,9 +32,9 @@ const refusalOf = (
   isPause: boolean,
 ): messages.Response | undefined => {
   if (obstacle !== undefined) return messages.Unavailable({ id, why: obstacle.why, ...isPause && { isPause } })
-  if (exit._tag !== "Success") return messages.Invalid({ id, problem: `${service}.mayWatch died; the log says why` })
+  if (exit._tag !== "Success") return badRequest(id, `${service}.mayWatch died; the log says why`)
   const problem = `service "${service}" does not let this caller watch these topics`
-  return exit.value === true ? undefined : messages.Invalid({ id, problem })
+  return exit.value === true ? undefined : badRequest(id, problem)
 }
 
 export class WatchGuard {

@@ -43,7 +43,7 @@ export interface Enlisted extends messages.Call {
 type Request = TransactionQuery | (TransactionCall & { readonly envelope: messages.Call })
 
 const answered = (value: Schema.Json): Outcome => ({ _tag: "Answered", exit: { _tag: "Success", value }, ageMs: 0 })
-const invalid = (problem: string): Outcome => ({ _tag: "Invalid", problem })
+const invalid = (problem: string): Outcome => ({ _tag: "Invalid", problem, code: "BadRequest" })
 
 /** The client of an aborted attempt makes another. */
 const outcomeOf = ({ isFinal, problem }: Unreachable): Outcome =>

@@ -48,7 +48,7 @@ export interface Check<A extends Finding> {
   /** Whose turn it takes, unless it is for an actor. */
   readonly client: string
   readonly run: () => A
-  readonly onEnd: (finding: A | Required<Finding>) => void
+  readonly onEnd: (finding: A | typeof tooSlow) => void
   readonly warn: (message: string) => void
   /** Called if it has to wait. */
   readonly onParked?: () => void
@@ -56,7 +56,8 @@ export interface Check<A extends Finding> {
 
 const tooSlow = {
   problem: "its check took too long; look for a pattern that backtracks, or a slow filter, primaryKey or partitionKey",
-}
+  code: "BadRequest",
+} as const
 
 type Dependencies = Required<Pick<Timers, "after" | "clock" | "within">>
 
@@ -89,7 +90,7 @@ export class PayloadChecks {
     check.onParked?.()
   }
 
-  private run<A extends Finding>({ payload, run, warn }: Check<A>): A | Required<Finding> {
+  private run<A extends Finding>({ payload, run, warn }: Check<A>): A | typeof tooSlow {
     const { procedure, with: { clock } } = this
     const length = JsonLength.of(payload)
     const size = sizeOf(length)
@@ -110,7 +111,7 @@ export class PayloadChecks {
   }
 
   /** A stop may be the fault of a busy machine. So there is a second try if that is cheap, or if the stop has come late. */
-  private attempt<A>(run: () => A, limitMs: number, shortMs: number): A | Required<Finding> {
+  private attempt<A>(run: () => A, limitMs: number, shortMs: number): A | typeof tooSlow {
     const { clock, within } = this.with
     const lateFromMs = clock() + limitMs + 2 * slowMs
     const again = () => shortMs < slowMs || clock() > lateFromMs ? within(shortMs, run) : Option.none()
