@@ -6,12 +6,14 @@
  *
  * @module
  */
-import { Cause, Context, Exit, Predicate, Record, Schema } from "effect"
+import { Cause, Context, Exit, Option, Predicate, Record, Schema } from "effect"
 import { memoize } from "effect/Function"
 import type * as Rpc from "effect/rpc/Rpc"
-import { messageOf } from "../internal/messageOf.ts"
 import { ofText } from "../model/hash.ts"
+import { sortedTextOf } from "../model/Json.ts"
+import * as Storable from "../model/storable/Storable.ts"
 import * as Shape from "../replicated/machine/callers/Shape.ts"
+import { faultOf } from "../replicated/machine/codec/Codec.ts"
 import type { OfPayload } from "../replicated/machine/deploy/Migration.ts"
 import { passThrough, problemWithReversal, remainderWithout } from "../replicated/machine/deploy/reversals.ts"
 import * as Exact from "../replicated/machine/service/Exact.ts"
@@ -29,33 +31,41 @@ const isFields = (json: Schema.Json | undefined): json is Schema.JsonObject => P
 
 /** The fields of a payload that a step names, and the others. */
 const divided = (payload: Schema.Json, shape: Shape.Shape): readonly [Schema.Json, Schema.JsonObject] => {
-  if (shape === null || !("fields" in shape) || !isFields(payload)) return [payload, {}]
-  const isNamed = (name: string) => Object.hasOwn(shape.fields, name)
+  if (!isFields(payload)) return [payload, {}]
+  const struct = Shape.structFor(payload, shape)
+  if (struct === undefined) return [payload, {}]
+  const isNamed = (name: string) => Object.hasOwn(struct.fields, name)
   return [Record.filter(payload, (_, name) => isNamed(name)), Record.filter(payload, (_, name) => !isNamed(name))]
 }
 
-const joined = (others: Schema.JsonObject, converted: Schema.Json): Schema.Json => {
+const joined = (others: Schema.JsonObject, result: Schema.Json): Schema.Json => {
   const names = Object.keys(others)
-  if (names.length === 0) return converted
-  if (!isFields(converted)) throw new Error(`it would lose the fields ${names.join(", ")}; name them in "from"`)
-  const taken = names.find((name) => Object.hasOwn(converted, name))
+  if (names.length === 0) return result
+  if (!isFields(result)) throw new Error(`it would lose the fields ${names.join(", ")}; name them in "from"`)
+  const isChanged = (part: Schema.Json, name: string) => {
+    const converted = Record.get<string, Schema.Json>(result, name)
+    return Option.isSome(converted) && sortedTextOf(converted.value) !== sortedTextOf(part)
+  }
+  const taken = Object.keys(Record.filter(others, isChanged)).at(0)
   if (taken !== undefined) throw new Error(`it would overwrite the field "${taken}"; name that in "from"`)
-  return { ...others, ...converted }
+  return { ...others, ...result }
 }
 
 const converterOf = memoize(({ convert, from, name, to }: OfPayload): Convert => {
   const reader = Exact.make(from)
   const writer = SchemaCodec.make(to)
+  const checked = Storable.make(to)
   const shape = Shape.of(Schema.toCodecJson(from).ast)
   return (payload) => {
     try {
       const [named, others] = divided(payload, shape)
       const decoded = reader.decode(named)
       if (Exit.isFailure(decoded)) throw Cause.squash(decoded.cause)
-      return joined(others, writer.encode(convert(decoded.value)))
+      return joined(others, writer.encode(checked(convert(decoded.value))))
     } catch (cause) {
+      const fault = faultOf(cause).replace(/^state/, "its result")
       const cure = "correct it under the same name"
-      throw new Error(`its payload fails the migration "${name}" (${messageOf(cause)}); ${cure}`, { cause })
+      throw new Error(`its payload fails the migration "${name}" (${fault}); ${cure}`, { cause })
     }
   }
 })

@@ -161,7 +161,7 @@ const fieldsDifferInKind = (a: Struct, b: Struct): boolean =>
   })
 
 /** The struct that describes a value. Of a union, it is the member with the value's tags and most of its fields. */
-const structFor = (value: Schema.JsonObject, shape: Shape): Struct | undefined => {
+export const structFor = (value: Schema.JsonObject, shape: Shape): Struct | undefined => {
   if (shape === null || "each" in shape) return undefined
   if ("fields" in shape) return shape
   const fitOf = ({ fields }: Struct) => Object.keys(value).filter((name) => Object.hasOwn(fields, name)).length
