@@ -1,16 +1,16 @@
 /** Partition keys that are declared, rewritten, or sensitive to the order of fields, on a cluster that has split. */
 import process from "node:process"
 import { expect, it } from "@effect/vitest"
-import { Effect, Exit, Fiber, Result, Schema } from "effect"
+import { Effect, Exit, Fiber, Result, Schema, Stream } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { onTestFinished, vi } from "vitest"
-import { Actor } from "@synod/synod"
+import { Actor, Live, ReadOnly, Transaction } from "@synod/synod"
 import { TestCluster } from "@synod/synod/testing"
 import { ActorKeys } from "../../src/model/ActorKey.ts"
 import { LocalPartition } from "../../src/partitions/node/LocalPartition.ts"
 import { synod, temporaryDirectory } from "../cli/program.ts"
 import { launch, type Node, purses, scenario, start, succeed, until } from "./deployment.ts"
-import { at, first, fourth, inCluster, keysIn } from "./fixture.ts"
+import { at, first, fourth, inCluster, keysIn, second, third } from "./fixture.ts"
 import { awaitSplit, beginSplit } from "../../src/partitions/operator/splits.ts"
 
 const key = Schema.Struct({
@@ -62,6 +62,31 @@ for (const [from, release] of [["function", "an earlier"], ["function", "this"],
     }
   }, { services: [rooms(versions[from]!)] })
 }
+
+inCluster(
+  "a client that was built with an earlier partition key still has transactions and live queries",
+  function* () {
+    const Count = Rpc.make("Count", { success: Schema.Int }).annotate(ReadOnly, true)
+    const versionBy = (partitionKey: PartitionKey) => Actor.make("Room", { key, rpcs: rpcs.add(Count), partitionKey })
+    const server = Actor.implement(versionBy("team"), {
+      state: Schema.Int,
+      initial: 0,
+      handlers: { Join: (_, room) => room.update((count) => count + 1), Count: (_, room) => room.state },
+    })
+    yield* TestCluster.use(({ deploy }) => deploy([server]))
+    yield* TestCluster.split
+    const Earlier = versionBy("name")
+    const [x, y] = [{ team: first, site: "home", name: fourth }, { team: fourth, site: "home", name: first }]
+    const room = yield* Earlier.client
+    expect(yield* Transaction.run(Effect.all([room(x).Join(), room(y).Join()]))).toEqual([1, 1])
+    const counts = Live.all({
+      x: Earlier.live({ ...x, name: third }).Count(),
+      y: Earlier.live({ ...y, name: second }).Count(),
+    })
+    expect(yield* Stream.runCollect(Stream.take(counts, 1))).toEqual([{ x: 0, y: 0 }])
+  },
+  { services: [rooms("name")] },
+)
 
 it("a name that is no field of the key is refused", () => {
   expect(() => rooms("tean" as never)).toThrow(/the partitionKey of "Room" names "tean".*Did you mean "team"/)

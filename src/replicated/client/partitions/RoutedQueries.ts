@@ -86,10 +86,19 @@ export class RoutedQueries {
     )
     const follows = (error: QueryError) =>
       wanted.hints++ < maxHints && router.follows(error, procedures.length === 1 ? procedures[0] : undefined)
-    return Stream.catchIf(Stream.unwrap(answers), follows, () => {
+    return Stream.catchIf(Stream.unwrap(answers), follows, (error) => {
       this.moves++
-      return this.answersTo(wanted)
+      return Stream.unwrap(Effect.map(this.locate(procedures, error), () => this.answersTo(wanted)))
     })
+  }
+
+  /** A hint does not say which query it is for. If this program gives none of them its bucket, each is asked by itself. */
+  private locate(procedures: Wanted["procedures"], error: QueryError): Effect.Effect<void, QueryError> {
+    const { router } = this
+    const bucket = error._tag === "Unavailable" ? error.moved?.bucket : undefined
+    if (typeof bucket !== "number" || procedures.some((one) => router.bucketOf(one) === bucket)) return Effect.void
+    const ask = (one: Procedure) => router.send(one, (client) => client.query(one, "linearizable"))
+    return Effect.forEach(procedures, ask, { concurrency: "unbounded", discard: true })
   }
 
   /** Other queries may have other owners, so any change begins anew. */

@@ -8,6 +8,8 @@
  * @module
  */
 import { Effect, Exit, Scope, Semaphore, Stream } from "effect"
+import { Recent } from "../../../internal/Recent.ts"
+import { ofText } from "../../../model/hash.ts"
 import { type Directory, merge, ownerOf, type Partition } from "../../../model/Partition.ts"
 import { isOfTransactions } from "../../wire/envelopes.ts"
 import type { Procedure } from "../calls.ts"
@@ -22,6 +24,13 @@ export type Routed = Procedure | Pick<Procedure, "service">
 
 /** One hint per split that a client has missed is enough. More mean that partitions disagree. */
 export const maxHints = 16
+
+/** It remembers the hints for so many requests. */
+const maxHinted = 65_536
+
+/** Equal requests share their hint, since each attempt of a transaction makes its own. A collision only costs another hint. */
+const digestOf = (request: Routed): string =>
+  `${request.service} ${"payload" in request ? ofText(JSON.stringify([request.payload])) : ""}`
 
 /** A client whose requests concern the partition that they reach. */
 const local = ({ call, live, query, watch, outage, status }: Client): Client => ({
@@ -52,8 +61,8 @@ export class Router implements ClientPartitions {
   /** The partitions that have just failed to answer. The home may know that they are elsewhere by now. */
   private readonly silent = new Set<number>()
   private readonly keyless = new Set<string>()
-  /** The buckets that hints have named. They count more than this program's own. */
-  private readonly hinted = new WeakMap<Routed, number>()
+  /** The buckets that hints have named, if this program gives other ones or none. */
+  private readonly hinted = new Recent<number>(maxHinted)
   private readonly connecting = Semaphore.makeUnsafe(1)
   private readonly connect: Connect
   private readonly scope: Scope.Scope
@@ -96,7 +105,9 @@ export class Router implements ClientPartitions {
     // The first hint can only come from the home.
     this.learn(moved.directory, this.directory.length === 0 ? moved.by : undefined)
     if (moved.bucket === null) this.keyless.add(moved.service)
-    else if (request !== undefined) this.hinted.set(request, moved.bucket)
+    else if (request !== undefined && this.bucketOf(request) !== moved.bucket) {
+      this.hinted.set(digestOf(request), moved.bucket)
+    }
     return true
   }
 
@@ -126,10 +137,15 @@ export class Router implements ClientPartitions {
 
   private ownerOf(request: Routed): Partition | undefined {
     if (this.directory.length === 0) return undefined
-    const bucket = this.keyless.has(request.service)
-      ? 0
-      : this.hinted.get(request) ?? ("payload" in request ? request.bucketOf?.(request.payload) : undefined)
+    const bucket = this.bucketOf(request)
     return bucket === undefined ? undefined : ownerOf(this.directory, bucket)
+  }
+
+  /** The bucket of a request, as far as this client knows it. */
+  bucketOf(request: Routed): number | undefined {
+    if (this.keyless.has(request.service)) return 0
+    const hinted = this.hinted.isEmpty ? undefined : this.hinted.get(digestOf(request))
+    return hinted ?? ("payload" in request ? request.bucketOf?.(request.payload) : undefined)
   }
 
   private clientOf(partition: Partition): Effect.Effect<Client> {
