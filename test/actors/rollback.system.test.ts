@@ -45,7 +45,8 @@ const toNumbers = (onRow = () => {}) =>
 const ofTexts = (name: string, convert: (count: string) => string, more = {}) =>
   Migration.rows(name, { table, from: Text, to: Text, convert: ({ count }) => ({ count: convert(count) }), ...more })
 
-const doubled = ofTexts("doubled", (count) => `${2n * BigInt(count)}`)
+const twice = (count: string) => `${2n * BigInt(count)}`
+const doubled = ofTexts("doubled", twice)
 
 const onCluster = <A, E, R>(test: Effect.Effect<A, E, R>) =>
   test.pipe(
@@ -56,11 +57,11 @@ const onCluster = <A, E, R>(test: Effect.Effect<A, E, R>) =>
 const deploy = (...services: Array<ReturnType<typeof version>>) =>
   Effect.andThen(TestCluster.use(({ deploy }) => deploy(services)), Effect.sleep("3 seconds"))
 
-const toTexts = Migration.rows("texts", {
-  table,
-  from: Whole,
-  to: Text,
-  convert: ({ count }) => ({ count: `${count}` }),
+const toTexts = (to = Text) =>
+  Migration.rows("texts", { table, from: Whole, to, convert: ({ count }) => ({ count: `${count}` }) })
+const [Single, Double] = [Text.annotate({ identifier: "Single" }), Text.annotate({ identifier: "Double" })]
+const Described = Schema.Struct({
+  count: Schema.String.annotate({ identifier: "Count", examples: ["3"], default: "1", readOnly: true }),
 })
 const half = (count: string) => `${BigInt(count) / 2n}`
 const halved = ofTexts("halved", half, { reverses: "doubled" })
@@ -68,7 +69,15 @@ const tenfold = ofTexts("tenfold", (count) => `${count}0`)
 
 it.effect.each(
   [
-    ["swaps its Schemas", Whole, toNumbers(), toTexts],
+    ["swaps its Schemas", Whole, toNumbers(), toTexts()],
+    ["swaps its Schemas, and gives one an identifier", Whole, toNumbers(), toTexts(Single)],
+    ["swaps its Schemas, and annotates a field", Whole, toNumbers(), toTexts(Described)],
+    [
+      "swaps Schemas that differ only in their identifiers",
+      Text,
+      ofTexts("doubled", twice, { from: Single, to: Double }),
+      ofTexts("halved", half, { from: Double, to: Single }),
+    ],
     ["names it", Text, doubled, halved],
   ] as const,
 )("a row that a step has refused is back after a step that %s", ([, Row, forth, back]) =>

@@ -10,28 +10,40 @@ import { sortedTextOf } from "../../../model/Json.ts"
 import { type FieldNames, fieldsOf } from "../codec/Placement.ts"
 import type { Step } from "./Migration.ts"
 
+const forPeople: ReadonlyArray<string> = ["default", "description", "examples", "readOnly", "title", "writeOnly"]
+
 /** Leaves out what is only for people, and the order of a struct's fields. */
 const normalised = (key: string, value: unknown): unknown => {
-  if ((key === "description" || key === "title") && Predicate.isString(value)) return undefined
+  // These are pairs from here on, so that no field is taken for a keyword.
+  if (key === "properties" && Predicate.isObject(value)) {
+    return Object.keys(value).sort().map((name) => [name, value[name]])
+  }
+  if (forPeople.includes(key)) return undefined
   return key === "required" && Array.isArray(value) && value.every(Predicate.isString) ? value.toSorted() : value
 }
 
 /** Equal for Schemas that describe the same JSON; `null` if JSON Schema cannot express it. */
-const formOf = memoize((schema: Schema.Constraint): string | null =>
-  Result.getOrNull(
-    Result.try(() => sortedTextOf(JSON.parse(JSON.stringify(Schema.toJsonSchemaDocument(schema), normalised)))),
-  )
-)
+type FormOf = (schema: Schema.Constraint) => string | null
 
-const haveSameForm = (one: Schema.Constraint, other: Schema.Constraint): boolean =>
-  formOf(one) !== null && formOf(one) === formOf(other)
+const formsWith = (options: Schema.ToJsonSchemaOptions): FormOf =>
+  memoize((schema: Schema.Constraint) => {
+    const text = () => JSON.stringify(Schema.toJsonSchemaDocument(schema, options), normalised)
+    return Result.getOrNull(Result.try(() => sortedTextOf(JSON.parse(text()))))
+  })
 
-/** Whether a step says that it takes back an earlier one, or swaps its Schemas. Two steps that keep the form could do anything. */
+/** Without identifiers, and with them: they may be all that tells the two Schemas of a step apart. */
+const forms: ReadonlyArray<FormOf> = [formsWith({ referencePolicy: () => undefined }), formsWith({})]
+
+/** Two steps that keep the form could do anything. */
+const swaps = (later: Step, earlier: Step, formOf: FormOf): boolean => {
+  const from = formOf(earlier.from)
+  const to = formOf(earlier.to)
+  return from !== null && to !== null && from !== to && formOf(later.from) === to && formOf(later.to) === from
+}
+
+/** Whether a step says that it takes back an earlier one, or swaps its Schemas. */
 const reverses = (later: Step, earlier: Step): boolean =>
-  later.reverses === undefined
-    ? !haveSameForm(earlier.from, earlier.to) && haveSameForm(later.from, earlier.to) &&
-      haveSameForm(later.to, earlier.from)
-    : later.reverses === earlier.name
+  later.reverses === undefined ? forms.some((formOf) => swaps(later, earlier, formOf)) : later.reverses === earlier.name
 
 /** What is wrong with the option `reverses` of a step, given the earlier steps for the same data. */
 export const problemWithReversal = ({ name, reverses }: Step, earlier: ReadonlyArray<Step>): string | undefined =>
