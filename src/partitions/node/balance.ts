@@ -29,6 +29,16 @@ export const preferredLeaders = (directory: Directory): ReadonlyMap<number, Cont
 
 const [checkEveryMs, firstWaitMs] = [5000, 30_000]
 
+/** Whether a member may be able to serve a service that this leader cannot. One that has just started does not know yet. */
+export const mayServeElsewhere = ({ status }: Client, self: NodeId, service: string): Effect.Effect<boolean> =>
+  Effect.map(
+    status,
+    (nodes) =>
+      answersOf(nodes).some(({ node, services = [], unserved = [], votes }) =>
+        node !== self && votes && services.some(({ name }) => name === service) && !unserved.includes(service)
+      ),
+  )
+
 /** A hand-over during a deploy would change the version that calls get. */
 const programOf = ({ services, unserved, version }: Status) => ({ services, unserved, version })
 

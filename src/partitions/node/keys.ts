@@ -12,6 +12,7 @@ import { violated } from "../../internal/invariant.ts"
 import type { Partition } from "../../model/Partition.ts"
 import { PartitionRefused, Partitions } from "../contract.ts"
 import type { Samples } from "../state.ts"
+import { mayServeElsewhere } from "./balance.ts"
 import { clientAt, type Duty } from "./duty.ts"
 
 const ownSample = ({ local }: Duty, name: string): Samples[number] =>
@@ -33,6 +34,8 @@ const samplesOfOthers = (duty: Duty) => {
  */
 export const replaceKey = Effect.fnUntraced(function* (duty: Duty, name: string) {
   while (!duty.local.mayReplace(name)) yield* Effect.sleep("5 seconds")
+  // A member with the earlier key is about to get the lead. With the new key noted, it could no longer serve.
+  while (yield* mayServeElsewhere(duty.partitions.home, duty.node.id, name)) yield* Effect.sleep("1 second")
   yield* samplesOfOthers(duty)
   yield* duty.own.Replace({ sample: ownSample(duty, name) })
 })

@@ -165,7 +165,7 @@ export const Status = Message.make("Status", {
   divergences: Schema.optional(Schema.Array(Divergence)),
   /** The versions of its services. Older nodes do not send them. */
   services: Schema.optional(Catalog),
-  /** The services whose stored data its program cannot serve. Absent until the log holds write sets. */
+  /** The services whose stored data its program cannot serve, or whose partition key is refused. Absent until the log holds write sets. */
   unserved: Schema.optional(Schema.Array(Schema.String)),
   /** The migrations that are under way and, at the leader, the indexes that are being built. */
   progress: Schema.optional(Schema.Array(Progress)),
@@ -182,6 +182,8 @@ export const Status = Message.make("Status", {
   isStopping: Schema.optional(Schema.Boolean),
   /** For peers only. Set if the node finds a key whose caller has other fields; older versions of Synod do not. */
   comparesCallers: Schema.optional(Schema.Boolean),
+  /** For peers only. Set if the node, when it hands over, counts the services of all programs first; older versions do not. */
+  weighsServices: Schema.optional(Schema.Boolean),
   /** For peers only: what the node has computed, and how far its disk has come. */
   digests: Schema.optional(Digests),
   disk: Schema.optional(Schema.Struct({ id: Schema.String, mark: Mark })),

@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { Effect } from "effect"
+import { Array as Arr, Effect } from "effect"
 import { counted } from "../../../internal/counted.ts"
 import { rest } from "../../../internal/time/rest.ts"
 import { indexInWords } from "../../machine/codec/Placement.ts"
@@ -68,6 +68,22 @@ const faultsIn = (service: string, { tables }: Report): ReadonlyArray<string> =>
     ...warningOf(service, collisions, "with the unique key of another row"),
   ])
 
+/**
+ * Whether a member would serve more than a leader that cannot serve `own`. The services that all programs have count first: clients
+ * need them all through a deploy, unlike those that it adds or drops. All nodes rank alike, so the lead does not come back.
+ */
+export const servesMore = (
+  { unserved, weighsServices }: Pick<Peer, "unserved" | "weighsServices">,
+  own: ReadonlyArray<string>,
+  isShared: (service: string) => boolean,
+): boolean => {
+  if (unserved === undefined) return false
+  // An older version of Synod only counts them, so it would hand the lead back.
+  if (weighsServices !== true && unserved.length > own.length) return false
+  const gain = Arr.countBy(own, isShared) - Arr.countBy(unserved, isShared)
+  return gain === 0 ? unserved.length < own.length : gain > 0
+}
+
 /** Inspects the data of each service in the background, and keeps the findings for the status. */
 export class Compatibility {
   private readonly inspected = new Map<ServiceInstance, Inspected>()
@@ -90,12 +106,15 @@ export class Compatibility {
     this.inspectAgain()
   }
 
-  /** The services with data that this node cannot serve; `undefined` while the log holds commands. */
+  /** The services with data that this node cannot serve, and those that it cannot place; `undefined` while the log holds commands. */
   get unserved(): ReadonlyArray<string> | undefined {
     const { isStored, records, services } = this.with.machine
     if (!isStored) return undefined
     const used = Array.from(records.values()).filter(({ data }) => data.stored !== undefined)
-    return used.map(({ name }) => name).filter((name) => !services.has(name) || services.get(name)?.state.obstacle)
+    const unreadable = used.filter(({ name }) => !services.has(name) || services.get(name)?.state.obstacle)
+    const unplaced = Array.from(services.values(), ({ service }) => service)
+      .filter((service) => this.with.machine.ownership?.whyUnplaced(service) !== undefined)
+    return Arr.dedupe([...unreadable, ...unplaced].map(({ name }) => name))
   }
 
   /** A migration that waits for other members does not count, nor does a service that the program has dropped. */
@@ -282,13 +301,16 @@ export class Compatibility {
 
   /** It asks the others anew, since the last leader has often just stopped. */
   private handOver(): Effect.Effect<void> {
-    const { installedEnd, isLeader, log: { handOver, resign }, others } = this.with
+    const { installedEnd, isLeader, log: { handOver, resign }, machine, others } = this.with
     const minApplied = Math.max(this.handOverWantedAt ??= installedEnd(), installedEnd() - usualLag)
     return Effect.flatMap(Effect.delay(others, catchUpMs), (peers) => {
       const { unserved: own = [] } = this
-      const better = peers.filter(({ isStopping }) => isStopping !== true).find(({ applied = 0, unserved, votes }) =>
-        votes === true && applied >= minApplied && unserved !== undefined && unserved.length < own.length
-      )
+      const isShared = (service: string) =>
+        machine.services.has(service) &&
+        peers.every(({ services = [] }) => services.some(({ name }) => name === service))
+      const better = peers
+        .filter(({ applied = 0, isStopping, votes }) => votes === true && isStopping !== true && applied >= minApplied)
+        .find((peer) => servesMore(peer, own, isShared))
       if (better === undefined || !isLeader()) return Effect.void
       const why = `this node cannot serve ${
         own.map((name) => `"${name}"`).join(", ")

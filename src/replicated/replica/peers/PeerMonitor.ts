@@ -25,6 +25,7 @@ export interface Peer extends Fullness, Partial<DiskUse> {
   readonly comparesCallers?: boolean | undefined
   readonly digests?: Digests | undefined
   readonly unserved?: ReadonlyArray<string> | undefined
+  readonly weighsServices?: boolean | undefined
   readonly votes?: boolean
   readonly isStopping?: boolean | undefined
   readonly applied?: number

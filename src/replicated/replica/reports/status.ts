@@ -115,7 +115,7 @@ export const makeStatus = (
         ...host && { cluster: host.identity() },
         ...host?.isStopping?.() === true && { isStopping: true },
         ...divergences && { divergences },
-        ...isPeer && { digests: digests?.(), disk: host?.disk(), comparesCallers: true },
+        ...isPeer && { digests: digests?.(), disk: host?.disk(), comparesCallers: true, weighsServices: true },
         ...!isPeer && machine.ownership && { partition: machine.ownership.statusOf(machine) },
         ...withTables && { quota, tables: tableSizesOf(machine) },
         ...withTraffic && { traffic: meter.read() },

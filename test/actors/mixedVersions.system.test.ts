@@ -1,0 +1,77 @@
+/** Who leads, and what callers are told, while a migration waits or cannot begin. */
+import { expect, it } from "@effect/vitest"
+import { Effect, References, Schema } from "effect"
+import { Rpc, RpcGroup } from "effect/rpc"
+import { Actor, Migration, ReadOnly } from "@synod/synod"
+import { TestCluster } from "@synod/synod/testing"
+
+const rpcs = RpcGroup.make(
+  Rpc.make("Add", { success: Schema.Int }),
+  Rpc.make("Get", { success: Schema.Int }).annotate(ReadOnly, true),
+)
+const typeOf = (name: string) => Actor.make(name, { key: Schema.String, rpcs })
+type Type = ReturnType<typeof typeOf>
+const [Shop, Login, Audit, Alert] = [typeOf("Shop"), typeOf("Login"), typeOf("Audit"), typeOf("Alert")]
+
+const counter = (type: Type, migrations: Array<Migration.Migration> = [], receivers: Array<Type> = []) =>
+  Actor.implement(type, {
+    state: Schema.Int,
+    initial: 0,
+    migrations,
+    uses: receivers,
+    handlers: {
+      *Add(_, actor) {
+        for (const receiver of receivers) yield* receiver.send("x").Add()
+        return yield* actor.update((n) => n + 1)
+      },
+      Get: (_, actor) => actor.state,
+    },
+  })
+
+const Value = Schema.Struct({ value: Schema.Int })
+const stepOf = (convert: (value: number) => number) =>
+  Migration.rows("cents", {
+    table: "state.actors",
+    from: Value,
+    to: Value,
+    convert: ({ value }) => ({ value: convert(value) }),
+  })
+const toCents = stepOf((value) => 100 * value)
+
+const actorOf = (type: Type) => Effect.map(type.client, (at) => at("x"))
+
+const onCluster = <A, E, R>(test: Effect.Effect<A, E, R>) =>
+  test.pipe(
+    Effect.provide(TestCluster.layer({ services: [counter(Shop), counter(Login)] })),
+    Effect.provideService(References.CurrentLoggers, new Set()),
+  )
+
+/** Deploys to two members while the third is down, so a new node leads. Returns the third. */
+const deployToTwo = Effect.fnUntraced(function* (...services: Array<ReturnType<typeof counter>>) {
+  const { crash, deploy, nodes } = yield* TestCluster
+  const old = nodes[2]!
+  yield* (yield* actorOf(Shop)).Add()
+  yield* crash(old)
+  yield* deploy(services, nodes.slice(0, 2))
+  yield* Effect.sleep("5 seconds")
+  return old
+})
+
+it.effect.each([[1, [Audit]], [2, [Audit, Alert]]] as const)(
+  "an old node serves a migrated type, although it lacks %i new ones with data",
+  ([, added]) =>
+    Effect.gen(function* () {
+      const [cluster, shop, login] = [yield* TestCluster, yield* actorOf(Shop), yield* actorOf(Login)]
+      const next = [counter(Shop, [toCents]), counter(Login, [], [...added]), ...added.map((type) => counter(type))]
+      const old = yield* deployToTwo(...next)
+      yield* login.Add()
+      yield* Effect.delay(cluster.restart(old), "1 second")
+      yield* Effect.sleep("10 seconds")
+      const leaders = yield* Effect.replicateEffect(Effect.delay(cluster.leader, "500 millis"), 20)
+      expect(new Set(leaders)).toEqual(new Set([old]))
+      expect(yield* shop.Add()).toBe(2)
+
+      yield* cluster.deploy(next, [old])
+      expect([yield* shop.Add(), yield* (yield* actorOf(Audit)).Get()]).toEqual([201, 1])
+    }).pipe(onCluster),
+)
