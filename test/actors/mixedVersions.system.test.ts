@@ -36,7 +36,7 @@ const stepOf = (convert: (value: number) => number) =>
     to: Value,
     convert: ({ value }) => ({ value: convert(value) }),
   })
-const toCents = stepOf((value) => 100 * value)
+const [toCents, broken] = [stepOf((value) => 100 * value), stepOf(() => NaN)]
 
 const actorOf = (type: Type) => Effect.map(type.client, (at) => at("x"))
 
@@ -75,3 +75,26 @@ it.effect.each([[1, [Audit]], [2, [Audit, Alert]]] as const)(
       expect([yield* shop.Add(), yield* (yield* actorOf(Audit)).Get()]).toEqual([201, 1])
     }).pipe(onCluster),
 )
+
+it.effect("a request that times out names its own obstacle, although others are answered meanwhile", () =>
+  Effect.gen(function* () {
+    const [shop, login] = [yield* actorOf(Shop), yield* actorOf(Login)]
+    yield* deployToTwo(counter(Shop, [toCents]), counter(Login))
+    yield* Effect.forkChild(Effect.forever(Effect.delay(Effect.andThen(login.Add(), login.Get()), "30 millis")))
+    for (
+      const { message } of yield* Effect.all([Effect.flip(shop.Add()), Effect.flip(shop.Get())], { concurrency: 2 })
+    ) {
+      expect(message).toContain('waits for its migration "cents"')
+    }
+  }).pipe(onCluster))
+
+it.effect("a read says why a step cannot begin, as a write does", () =>
+  Effect.gen(function* () {
+    const [{ deploy }, shop] = [yield* TestCluster, yield* actorOf(Shop)]
+    yield* shop.Add()
+    yield* deploy([counter(Shop, [broken])])
+    yield* Effect.sleep("5 seconds")
+    for (const request of [shop.Get(), shop.Add(), shop.Get()]) {
+      expect((yield* Effect.flip(request)).message).toMatch(/"cents" of service "Shop" cannot begin/)
+    }
+  }).pipe(onCluster))

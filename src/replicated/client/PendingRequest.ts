@@ -40,6 +40,8 @@ export abstract class PendingRequest {
   isOver = false
   /** How long it has paused by itself so far. */
   pausedMs = 0
+  /** The reason for its latest such pause. */
+  pausedBy: string | undefined
 
   /** Makes the request for an attempt, with the number that it has there. */
   abstract request(id: number): Request

@@ -138,6 +138,12 @@ export class Route implements LinkUser {
         (latestProblem === claim || latestProblem === unexplained ? "" : `; ${latestProblem}`)
   }
 
+  /** Why no answer comes to one request. The answers to others do not end its own pause. */
+  problemOf({ pausedBy }: PendingRequest): string {
+    const { problem } = this
+    return problem === unexplained ? pausedBy ?? problem : problem
+  }
+
   /** Whether a request would leave at once. */
   get isOpen(): boolean {
     return this.pausing === undefined && this.current?.isOpen === true
@@ -176,7 +182,7 @@ export class Route implements LinkUser {
   }
 
   private askLater(pending: PendingRequest, problem: string): void {
-    this.latestProblem = problem
+    this.latestProblem = pending.pausedBy = problem
     const pauseMs = Num.clamp(pending.pausedMs / 4, ownPauseMs)
     pending.pausedMs += pauseMs
     this.fork(Effect.delay(Effect.sync(() => this.askAgain(pending)), pauseMs))

@@ -229,7 +229,7 @@ export class PendingCall extends CallerRequest<Exit, CallError> {
   }
 
   protected giveUp(): void {
-    const { problem } = this.lane.route
+    const problem = this.lane.route.problemOf(this)
     const isUnknown = this.isInDoubt || this.at !== undefined
     this.finish(Effect.fail(isUnknown ? this.outcomeUnknown(problem) : new Unavailable({ problem })))
   }
@@ -295,7 +295,7 @@ export class PendingQuery extends CallerRequest<Answered, QueryError> {
   }
 
   protected giveUp(): void {
-    const { problem } = this.lane.route
+    const problem = this.lane.route.problemOf(this)
     // A change of the members needs no session, because it is safe to repeat.
     const mayTakeEffect = this.isSent && tagOf(this.procedure) === "ChangeMembers"
     this.finish(Effect.fail(new Unavailable({ problem, ...mayTakeEffect && { mayTakeEffect } })))

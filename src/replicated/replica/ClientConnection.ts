@@ -305,7 +305,7 @@ export class ClientConnection implements Connection {
     { hasToldTime, obstacle }: Pick<Reading, "hasToldTime" | "obstacle">,
   ): messages.Response | undefined {
     if (obstacle !== undefined) {
-      const refusal = { ...refusalFor(obstacle, this.with.isDeploying), id }
+      const refusal = { ...refusalFor(this.with.explain(obstacle), this.with.isDeploying), id }
       return this.with.isAsGoodAsAny() ? inPlace(refusal, mustNotWait(located)) : refusal
     }
     const referral = hasToldTime && consistency !== "stale" ? this.with.readClock.referral() : undefined

@@ -304,6 +304,7 @@ export class Parts {
       refusalOf: (call) => this.isLeader ? engine.refusalOf?.(call) : undefined,
       full: () => this.isLeader ? core.budget.full : undefined,
       isDeploying: () => this.commonServices.isDeploying,
+      explain: (obstacle) => this.compatibility.explain(obstacle),
       isAsGoodAsAny: () => this.commonServices.isAsGoodAsAny,
       askStatus: (request, respond) => core.fork(Effect.map(statusFor(request), respond)),
       stopped: () => this.stopped,

@@ -11,6 +11,7 @@ import { indexInWords } from "../../machine/codec/Placement.ts"
 import { type Faults, inspect, type Report } from "../../machine/deploy/inspect.ts"
 import { Meter } from "../../machine/deploy/room.ts"
 import { storedStateOf } from "../../machine/deploy/Upkeep.ts"
+import type { Obstacle } from "../../machine/Obstacle.ts"
 import type { ServiceInstance } from "../../machine/ServiceInstance.ts"
 import type { Progress } from "../../wire/Status.ts"
 import { lackOf } from "../../wire/wording.ts"
@@ -155,12 +156,29 @@ export class Compatibility {
       if (obstacle === undefined) return faults
       if (next === undefined) return [obstacle.why]
       if (report?.obstacle !== undefined) return [report.obstacle]
-      const met = this.with.leader.evaluator?.services.get(name)?.state.obstacle
-      if (met?.isLasting === true) return [met.why]
+      const met = this.metByLeader(name)
+      if (met !== undefined) return [met.why]
       const lacking = this.with.commonServices.lacking(name, next.name)
       const needsSynod = this.with.commonServices.movesTables(name) ? ". Those also need Synod 0.2.0 or later" : ""
       return lacking.length === 0 ? faults : [`${obstacle.why}; not yet: ${lacking.join(", ")}${needsSynod}`, ...faults]
     })
+  }
+
+  /**
+   * The installed state only shows that a migration has yet to begin. This gives the reason if it cannot. Only the leader's attempt
+   * is final: a follower's trial may be of older data, or have met its time limit.
+   */
+  explain(obstacle: Obstacle): Obstacle {
+    const instance = this.used.find((one) => storedStateOf(one).pending.length > 0 && one.state.obstacle === obstacle)
+    if (instance === undefined) return obstacle
+    const why = this.inspected.get(instance)?.report.obstacle ?? obstacle.why
+    return this.metByLeader(instance.service.name) ?? { ...obstacle, why }
+  }
+
+  /** The lasting obstacle that this node has met in a service while it leads. */
+  private metByLeader(service: string): Obstacle | undefined {
+    const met = this.with.leader.evaluator?.services.get(service)?.state.obstacle
+    return met?.isLasting === true ? met : undefined
   }
 
   get progress(): ReadonlyArray<Progress> {

@@ -8,6 +8,7 @@ import type { Located } from "../../machine/MachineState.ts"
 import { badRequest } from "../../wire/codes.ts"
 import * as messages from "../../wire/messages.ts"
 import { isLast } from "../../wire/watches.ts"
+import type { Obstacle } from "../../machine/Obstacle.ts"
 import type { Core } from "../core.ts"
 import type { Screen } from "../live/Feed.ts"
 import type { Queries, Query, Reading } from "./Queries.ts"
@@ -16,6 +17,8 @@ export interface WatchGuardParts extends Pick<Core, "soon"> {
   readonly queries: Queries
   /** Whether no other member could serve what this one cannot. */
   readonly isAsGoodAsAny: () => boolean
+  /** Gives the cause of a read's obstacle, if the node knows more than the installed state. */
+  readonly explain: (obstacle: Obstacle) => Obstacle
 }
 
 /** The client of a watch. */
@@ -29,9 +32,11 @@ interface Caller {
 const refusalOf = (
   { id, service }: messages.Watch,
   { exit, obstacle }: Reading,
-  isPause: boolean,
+  { explain, isAsGoodAsAny }: WatchGuardParts,
 ): messages.Response | undefined => {
-  if (obstacle !== undefined) return messages.Unavailable({ id, why: obstacle.why, ...isPause && { isPause } })
+  if (obstacle !== undefined) {
+    return messages.Unavailable({ id, why: explain(obstacle).why, ...isAsGoodAsAny() && { isPause: true } })
+  }
   if (exit._tag !== "Success") return badRequest(id, `${service}.mayWatch died; the log says why`)
   const problem = `service "${service}" does not let this caller watch these topics`
   return exit.value === true ? undefined : badRequest(id, problem)
@@ -60,7 +65,7 @@ export class WatchGuard {
   /** Goes on if the present state lets the caller watch. Otherwise it sends the watch's last response. */
   check(then: () => void): void {
     this.with.queries.soon(this.query, undefined, (reading) => {
-      const refusal = refusalOf(this.watch, reading, this.with.isAsGoodAsAny())
+      const refusal = refusalOf(this.watch, reading, this.with)
       if (refusal !== undefined) this.respond(refusal)
       else if (!this.isOver) then()
     })
