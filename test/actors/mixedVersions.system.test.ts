@@ -98,3 +98,13 @@ it.effect("a read says why a step cannot begin, as a write does", () =>
       expect((yield* Effect.flip(request)).message).toMatch(/"cents" of service "Shop" cannot begin/)
     }
   }).pipe(onCluster))
+
+it.effect("if one type's step cannot begin, only that type goes back, since another has migrated", () =>
+  Effect.gen(function* () {
+    const [{ deploy }, shop, login] = [yield* TestCluster, yield* actorOf(Shop), yield* actorOf(Login)]
+    yield* Effect.andThen(shop.Add(), login.Add())
+    yield* deploy([counter(Shop, [broken]), counter(Login, [toCents])])
+    expect((yield* Effect.flip(Effect.delay(shop.Add(), "5 seconds"))).message).toContain("take only this service back")
+    yield* deploy([counter(Shop), counter(Login, [toCents])])
+    expect([yield* shop.Add(), yield* login.Add()]).toEqual([2, 101])
+  }).pipe(onCluster))

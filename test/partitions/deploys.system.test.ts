@@ -4,7 +4,7 @@ import { Effect, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { Actor, Migration } from "@synod/synod"
 import { TestCluster } from "@synod/synod/testing"
-import { Account, accounts, first, fourth, inCluster } from "./fixture.ts"
+import { Account, accounts, at, first, fourth, inCluster } from "./fixture.ts"
 
 const key = Schema.Struct({ team: Schema.String, name: Schema.String })
 const rpcs = RpcGroup.make(Rpc.make("Add", { payload: { n: Schema.Int }, success: Schema.Int }))
@@ -50,3 +50,47 @@ for (const [rows, before] of [["has", 1], ["has no", 0]] as const) {
     expect(yield* add(first)).toBe(before + 1)
   }, { ...options, services: [accounts(), ...rooms("team")], protocol: "raft" })
 }
+
+// ---------------------------------------------------------------------------------------------------------------------
+// A migration that begins in partition 0, and cannot begin in partition 1.
+
+const [Natural, Whole] = [Schema.Struct({ value: Schema.Natural }), Schema.Struct({ value: Schema.Int })]
+const table = "state.actors"
+const toCents = (from: typeof Whole) =>
+  Migration.rows("cents", { table, from, to: Whole, convert: ({ value }) => ({ value: 100 * value }) })
+const toEuros = Migration.rows("euros", {
+  table,
+  from: Whole,
+  to: Natural,
+  convert: ({ value }) => ({ value: value / 100 }),
+})
+
+const deployIn = (partitions: ReadonlyArray<number>, ...migrations: Array<Migration.Migration>) =>
+  Effect.forEach(
+    partitions,
+    (number) => at(number, TestCluster.use(({ deploy }) => deploy(rooms("team", ...migrations)))),
+  )
+
+const failInOne = Effect.gen(function* () {
+  yield* add(first, 1)
+  yield* add(fourth, -1)
+  yield* deployIn([0, 1], toCents(Natural))
+  return yield* Effect.flip(Effect.delay(add(fourth), "10 seconds"))
+})
+
+const counts = Effect.all([add(first, 0), add(fourth, 0)])
+
+inCluster("all partitions serve after both cures that the error names", function* () {
+  const { message } = yield* failInOne
+  expect(message).toMatch(/cannot begin.*Correct the step, or.*only in the partitions that report this/)
+  yield* deployIn([1])
+  expect(yield* counts).toEqual([100, -1])
+  yield* deployIn([0, 1], toCents(Whole))
+  expect(yield* counts).toEqual([100, -100])
+}, options)
+
+inCluster("a reversal takes all partitions back, whether or not their step has begun", function* () {
+  yield* failInOne
+  yield* deployIn([0, 1], toCents(Natural), toEuros)
+  expect(yield* counts).toEqual([1, -1])
+}, options)

@@ -71,6 +71,11 @@ export const readerOf = (
 const isRead = (value: unknown, [name, ...rest]: ReadonlyArray<string>): boolean =>
   name === undefined || value instanceof TableValue ? value !== undefined : isRead(partAt(value, [name]), rest)
 
+/** The same deploy may have migrated other services, and this service in other partitions. Their old versions no longer serve. */
+const cureOfStep =
+  "Its data here is unchanged. Correct the step, or take only this service back to the version before. " +
+  "With several partitions, go back only in the partitions that report this, because the others may have migrated"
+
 /** A stored state, as one program sees it. */
 export class StoredState extends State implements Data {
   readonly stored: Stored | undefined
@@ -150,9 +155,8 @@ export class StoredState extends State implements Data {
     const { migrations, name: service } = this.service
     const refused = (name: string, fault: string) => {
       const same = this.withData(this)
-      const cure = "Nothing has changed: correct it, or go back to the version before"
       same.loaded = {
-        why: `the migration "${name}" of service "${service}" cannot begin: ${fault}. ${cure}`,
+        why: `the migration "${name}" of service "${service}" cannot begin: ${fault}. ${cureOfStep}`,
         isLasting: true,
       }
       return same
@@ -325,7 +329,7 @@ export class StoredState extends State implements Data {
     } catch (error) {
       const fault = faultOf(error)
       const mend = this.hasOtherKeys ? "" : "let the Schema accept it, add a migration, or "
-      const cure = `The data is kept: ${mend}start the version that wrote it`
+      const cure = `The data is kept: ${mend}start the version of this service that wrote it`
       return { why: `this version of service "${name}" cannot read its data: ${fault}. ${cure}`, isLasting: true }
     }
   }
