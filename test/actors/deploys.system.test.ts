@@ -77,6 +77,24 @@ it("a migration rebuilds only those declared indexes of an actor whose fields it
     .toEqual([expect.stringContaining('"by" of state.lines will be built')])
 })
 
+it("preflight tells a changed key from a state that a migration could convert", () => {
+  const version = (
+    key: Schema.Codec<string | number, unknown>,
+    state: Schema.Codec<unknown, unknown>,
+    initial: unknown,
+  ) => {
+    const Lamp = Actor.make("Lamp", { key, rpcs: RpcGroup.make(Rpc.make("Light")) })
+    return Actor.implement(Lamp, { state, initial, handlers: { Light: (_, lamp) => lamp.set(1) } })
+  }
+  const bench = new Bench(version(Schema.String, Schema.Int, 0))
+  bench.call(bench.open(), "Lamp.Light", { key: "a", payload: null })
+  const source = { parts: bench.image, stores: new Stores(new MemoryEngine(Effect.void)) }
+  const flagsOf = (service: ReplicatedService.Any) =>
+    finish(preflight([compile(service)], source, [])).findings.flatMap((one) => one.fails ? [one.hasOtherKeys] : [])
+  expect(flagsOf(version(Schema.Int, Schema.Int, 0))).toEqual([true])
+  expect(flagsOf(version(Schema.String, Schema.String, ""))).toEqual([undefined])
+})
+
 it("preflight fails a version that cannot read a waiting message or job, and counts those of one fault", () => {
   const [job, old] = [pay("Pay", Schema.Int), bell("Ring", Schema.String)]
   const program = (
