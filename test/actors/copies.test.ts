@@ -191,6 +191,6 @@ it.each(Object.entries(forms))("a change within %s is stored for its own actor, 
   const session = bench.open()
   const count = (key: string, payload = false) => exitOf(bench.call(session, "Box.Count", { key, payload }))
   const before = [count("a"), count("a", true), count("a"), count("b")]
-  bench.machine.restore(Image.decode(bench.image))
+  bench.restore(Image.decode(bench.image))
   expect([...before, count("a")].map((exit) => exit?._tag === "Success" && exit.value)).toEqual([1, false, 2, 1, 3])
 })

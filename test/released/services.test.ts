@@ -39,15 +39,15 @@ describe.each(runs)("$service", ({ service, snapshot, snapshotAfter, state, step
   it.each([["an empty state", 0], ["a snapshot of the release", snapshotAfter]])(
     "gives old entries their old outcome, from %s on, and writes the state in the old form",
     (_, first) => {
-      const { changes, machine } = new Bench(...services.filter(({ name }) => name === service))
-      if (first > 0) machine.restore(Image.decode(snapshot))
+      const bench = new Bench(...services.filter(({ name }) => name === service))
+      if (first > 0) bench.restore(Image.decode(snapshot))
       const applied = steps.slice(first).map(({ batch }) => ({
         batch,
-        answers: machine.apply(batch)?.answers,
-        changes: changes.splice(0).map(([, ...change]) => change),
+        answers: bench.commands.apply(batch)?.answers,
+        changes: bench.changes.splice(0).map(([, ...change]) => change),
       }))
       expect(applied).toEqual(steps.slice(first))
-      expect(withSortedReplies(JSON.parse(Image.encode(machine.image).slice(1).join("")).services[0].state)).toEqual(
+      expect(withSortedReplies(JSON.parse(bench.image.slice(1).join("")).services[0].state)).toEqual(
         withSortedReplies(state),
       )
     },

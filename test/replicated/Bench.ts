@@ -12,6 +12,8 @@ import {
 import { toCommands, toPart, toWriteSet } from "../../src/replicated/machine/log/Chain.ts"
 import type { Changes } from "../../src/replicated/machine/Changes.ts"
 import * as ClusterVersion from "../../src/replicated/machine/log/ClusterVersion.ts"
+import { CommandMachine } from "../../src/replicated/machine/commands/CommandMachine.ts"
+import { chooseBy, inCharge, restoring } from "../../src/replicated/machine/engines.ts"
 import type { Evaluation } from "../../src/replicated/machine/Evaluator.ts"
 import type { LeaderEvaluator } from "../../src/replicated/machine/LeaderEvaluator.ts"
 import { compile } from "../../src/replicated/machine/service/Procedure.ts"
@@ -56,8 +58,9 @@ export class Driver {
 
   apply(batch: Batch): Evaluation | undefined {
     const { machine } = this
-    if (batch.rules !== ClusterVersion.withWriteSets) return machine.apply(batch)
-    if (machine.commands !== undefined) finish(machine.converting())
+    const commands = CommandMachine.of(machine)
+    if (batch.rules !== ClusterVersion.withWriteSets) return commands?.apply(batch)
+    if (commands !== undefined) finish(commands.converting())
     if (machine.chain !== this.chain) this.evaluator = undefined
     this.evaluator ??= machine.fork({ overrunOf: () => undefined, isDeploying: () => false })
     this.evaluator.upkeep.next(() => true)?.run()
@@ -72,6 +75,7 @@ export class Driver {
 /** Installs the write sets in these commands. */
 export const follow = (machine: StateMachine, commands: ReadonlyArray<Schema.Json>): void => {
   for (const command of commands) {
+    chooseBy(machine, toPart(command)!)
     const link = machine.link(toPart(command)!)
     if (link._tag === "Complete") machine.install(toWriteSet(toPart(command)!, link.text))
   }
@@ -101,6 +105,7 @@ export class Bench {
       undefined,
       (service, advice) => this.advice.push(`${service}: ${advice}`),
     )
+    CommandMachine.start(this.machine)
     this.driver = new Driver(this.machine)
   }
 
@@ -147,7 +152,26 @@ export class Bench {
     return this.machine.query(found, procedure, Effect.runSync(found.procedure.payload.decode(payload)), 1)
   }
 
+  /** Its machine for commands, which it must still have. */
+  get commands(): CommandMachine {
+    return CommandMachine.of(this.machine)!
+  }
+
+  /** What its snapshot holds. Under commands, it also has the services that have not run, so that tests can read those. */
+  get contents(): Image.StateMachineImage {
+    const services = CommandMachine.of(this.machine)?.evaluator.services.values().toArray() ?? []
+    const unused = services.filter(({ hasRun }) => !hasRun)
+    for (const service of unused) service.hasRun = true
+    const { image } = inCharge(this.machine)
+    for (const service of unused) service.hasRun = false
+    return image
+  }
+
   get image(): ReadonlyArray<string> {
-    return Image.encode(this.machine.image)
+    return Image.encode(this.contents)
+  }
+
+  restore(image: Image.StateMachineImage): void {
+    finish(restoring(this.machine, image))
   }
 }

@@ -35,7 +35,7 @@ export class Deployed<S> {
     migrations?: Array<Migration.Migration>,
   ): Deployed<T> {
     const next = new Deployed(state, initial, migrations)
-    next.bench.machine.restore(Image.decode(this.bench.image))
+    next.bench.restore(Image.decode(this.bench.image))
     return next
   }
 

@@ -118,7 +118,7 @@ describe("A state machine with a date", () => {
     const { bench } = start({ name: "stays", startsAtMs: 500 }, { name: "a", startsAtMs: 2000 })
     tick(bench, 10, 1000)
     const other = new Bench(Planner)
-    other.machine.restore(Image.decode(bench.image))
+    other.restore(Image.decode(bench.image))
     expect(other.query("Planner.Look")).toMatchObject({ value: { nowMs: 10, dateMs: 1000 } })
     for (const one of [bench, other]) {
       one.defects.length = 0

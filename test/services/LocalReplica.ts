@@ -3,8 +3,11 @@ import { Clock, Effect } from "effect"
 import { Timers } from "../../src/internal/time/Timers.ts"
 import { type Options as ClientOptions, ReplicatedClient } from "../../src/replicated/client/ReplicatedClient.ts"
 import type { Batch, Entry } from "../../src/replicated/machine/Batch.ts"
+import { CommandMachine } from "../../src/replicated/machine/commands/CommandMachine.ts"
+import { inCharge, restoring } from "../../src/replicated/machine/engines.ts"
 import { compile } from "../../src/replicated/machine/service/Procedure.ts"
 import type { StateMachineImage } from "../../src/replicated/machine/snapshot/Image.ts"
+import { finish } from "../../src/replicated/machine/snapshot/Work.ts"
 import { StateMachine } from "../../src/replicated/machine/StateMachine.ts"
 import { type Watcher, Watches } from "../../src/replicated/replica/reads/Watches.ts"
 import type * as ReplicatedService from "../../src/replicated/ReplicatedService.ts"
@@ -38,6 +41,16 @@ export class LocalReplica implements ReplicaService {
       (where, defect) => this.defects.push([where, defect]),
       (...change) => this.watches.changed(...change),
     )
+    CommandMachine.start(this.machine)
+  }
+
+  /** What its snapshot holds. */
+  get contents(): StateMachineImage {
+    return inCharge(this.machine).image
+  }
+
+  restore(image: StateMachineImage): void {
+    finish(restoring(this.machine, image))
   }
 
   connect(answer: Respond): Connection {
@@ -65,7 +78,7 @@ export class LocalReplica implements ReplicaService {
 
   /** Becomes a replica of another cluster, which was restored from this backup. */
   restoreFrom(backup: StateMachineImage): void {
-    this.machine.restore(backup)
+    this.restore(backup)
     this.watches = new Watches(this.after)
     this.batches = backup.batches
     this.origin = `${this.origin}, restored`
@@ -92,7 +105,7 @@ export class LocalReplica implements ReplicaService {
       length: 0,
       entries,
     }
-    const answers = this.machine.apply(batch)?.answers
+    const answers = CommandMachine.of(this.machine)?.apply(batch)?.answers
     if (answers === undefined) throw new Error("a proposal was void although there is only one proposer")
     return answers
   }

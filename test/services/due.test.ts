@@ -18,7 +18,7 @@ describe.each([
     while (bench.machine.serviceDue < Infinity) {
       bench.rules = rules[entries++] ?? rules.at(-1)
       bench.apply()
-      bench.machine.restore(Image.decode(bench.image))
+      bench.restore(Image.decode(bench.image))
     }
     expect(bench.defects).toEqual([])
     return [entries, bench.machine.adoptedRules]

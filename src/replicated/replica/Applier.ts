@@ -10,6 +10,7 @@ import { rest } from "../../internal/time/rest.ts"
 import { CureOfLoss } from "../../model/Membership.ts"
 import * as Slot from "../../model/Slot.ts"
 import { type DecidedSlot, ForeignCommand, type NodeFailed, type Snapshot } from "../../protocols/ReplicatedLog.ts"
+import { restoring } from "../machine/engines.ts"
 import * as Image from "../machine/snapshot/Image.ts"
 import type { Work } from "../machine/snapshot/Work.ts"
 import { UnsupportedEntry } from "../machine/log/UnsupportedEntry.ts"
@@ -32,7 +33,7 @@ interface Dependencies extends Pick<Core, "log" | "machine" | "budget"> {
   /** Called when a slot has been applied. */
   readonly onProgress: () => void
   /** Called when a snapshot has replaced the state. */
-  readonly onRestored: () => void
+  readonly onRestored: (image: Image.StateMachineImage) => void
 }
 
 /**
@@ -138,13 +139,13 @@ export class Applier {
     const size = new TextSize()
     const parts = Iterator.from(snapshot.parts)
     const image = yield* Image.reading(parts.map(size.count), cureOfLoss)
-    yield* machine.restoring(image, image.store && rows && (yield* rows.opening(snapshot, image.store, parts)))
+    yield* restoring(machine, image, image.store && rows && (yield* rows.opening(snapshot, image.store, parts)))
     this.end = snapshot.end
     compactor.restored(snapshot.end, size)
     // Until then, the disk has the rows twice, and a restart would import them again.
     if (image.store !== undefined && snapshot.attachment === undefined) compactor.makeDue()
     checkpoints?.restored(this.end)
-    onRestored()
+    onRestored(image)
     onProgress()
   }
 

@@ -8,6 +8,8 @@
  */
 import { Effect, type Scope } from "effect"
 import { rest } from "../../internal/time/rest.ts"
+import { CommandMachine } from "../machine/commands/CommandMachine.ts"
+import { chooseBy } from "../machine/engines.ts"
 import { toPart } from "../machine/log/Chain.ts"
 import { withWriteSets } from "../machine/log/ClusterVersion.ts"
 import { ServiceClock } from "./clocks.ts"
@@ -30,16 +32,17 @@ const makeEngine = (parts: EngineParts): Engine => {
     },
   })
   // A snapshot follows, so that no node ever runs the commands again.
-  const convert = Effect.suspend(() =>
-    Effect.map(Effect.orDie(inSlices(machine.converting(), rest)), () => compactor.dropAll())
-  )
+  const convert = (ended: CommandMachine) =>
+    Effect.map(Effect.orDie(inSlices(ended.converting(), rest)), () => compactor.dropAll())
   return {
     propose: () => rules.latest >= withWriteSets && machine.takesWriteSets ? leader.propose() : commands.propose(),
     apply: (command, slot, index) => {
       const part = toPart(command)
-      return part === undefined ? commands.apply(command, slot, index) : installer.install(part, slot, index)
+      if (part === undefined) return commands.apply(command, slot, index)
+      chooseBy(machine, part)
+      return installer.install(part, slot, index)
     },
-    completion: () => machine.mustConvert ? convert : undefined,
+    completion: () => commands.machine?.hasEnded === true ? convert(commands.machine) : undefined,
     forget: () => {
       commands.forget()
       leader.forget()
@@ -52,6 +55,7 @@ const makeEngine = (parts: EngineParts): Engine => {
 
 export const withOneLeader = (base: Base): Effect.Effect<Parts, never, Scope.Scope> => {
   const { core, options } = base
+  CommandMachine.start(core.machine)
   const wiring: Wiring = {
     clock: new ServiceClock(core.hostClock),
     checkpoints: options.others && new Checkpoints(core.machine),

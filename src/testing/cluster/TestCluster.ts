@@ -16,6 +16,8 @@ import { makeRouted, ReplicatedClient } from "../../replicated/client/Replicated
 import type { Transport } from "../../replicated/client/Transport.ts"
 import type { Batch } from "../../replicated/machine/Batch.ts"
 import { ofJson } from "../../replicated/machine/stored/differences.ts"
+import { CommandMachine } from "../../replicated/machine/commands/CommandMachine.ts"
+import { inCharge } from "../../replicated/machine/engines.ts"
 import type { Evaluation } from "../../replicated/machine/Evaluator.ts"
 import { StateMachine } from "../../replicated/machine/StateMachine.ts"
 import { Machine } from "../../replicated/replica/core.ts"
@@ -42,15 +44,14 @@ type Outcome = ReadonlyMap<string, number | null>
 /** A state machine that passes on the outcome of each valid batch. */
 const reportingTo = (report: (machine: StateMachine, batch: Batch, outcome: Outcome) => void): typeof StateMachine =>
   class extends StateMachine {
-    override apply(...[batch, check]: Parameters<StateMachine["apply"]>): Evaluation | undefined {
-      const evaluation = super.apply(batch, check)
-      if (evaluation === undefined) return undefined
+    override installFromSource(batch: Batch, evaluate: () => Evaluation): Evaluation {
+      const evaluation = super.installFromSource(batch, evaluate)
       const exits = evaluation.answers.flatMap((answer) => answer._tag === "Answered" ? [answer.exit] : [])
       const outcome = new Map<string, number | null>()
       for (const [name, all] of Map.groupBy(evaluation.writeSet.published, ({ service }) => service)) {
         outcome.set(`the changes of ${name}`, ofJson(all.map(({ changes }) => changes), undefined))
       }
-      for (const { name, state } of this.digests()) outcome.set(`the state of ${name}`, state)
+      for (const { name, state } of inCharge(this).digests()) outcome.set(`the state of ${name}`, state)
       outcome.set("their answers", ofJson(JSON.stringify(exits), undefined))
       report(this, batch, outcome)
       return evaluation
@@ -69,16 +70,14 @@ class Agreement {
   readonly machine: typeof StateMachine = reportingTo((replica, batch, own) => this.#compare(replica, batch, own))
   readonly #outcomes: Array<Outcome> = []
   readonly #Reference = reportingTo((_machine, _batch, outcome) => this.#outcomes.push(outcome))
-  #reference: StateMachine | undefined
+  #reference: CommandMachine | undefined
 
   #compare({ batches, services }: StateMachine, batch: Batch, own: Outcome): void {
     if (this.difference !== undefined) return
-    const reference = this.#reference ??= new this.#Reference(
-      Array.from(services.values(), (one) => one.service),
-      () => {},
-      () => {},
+    const reference = this.#reference ??= CommandMachine.start(
+      new this.#Reference(Array.from(services.values(), (one) => one.service), () => {}, () => {}),
     )
-    if (batches > reference.batches) forFree(() => reference.apply(batch))
+    if (batches > reference.installed.batches) forFree(() => reference.apply(batch))
     const expected = this.#outcomes[batches - 1]
     if (expected === undefined) throw new Error(`a replica has applied batch ${batches} before the earlier ones`)
     const part = [...own.keys(), ...expected.keys()].find((part) =>

@@ -5,7 +5,6 @@
  */
 import type { Batch } from "../../replicated/machine/Batch.ts"
 import { idOf } from "../../replicated/machine/log/Chain.ts"
-import { placed } from "../../replicated/machine/commands/concurrent.ts"
 import type { Evaluation } from "../../replicated/machine/Evaluator.ts"
 import type { LeaderEvaluator, Policy } from "../../replicated/machine/LeaderEvaluator.ts"
 import type { StateMachine } from "../../replicated/machine/StateMachine.ts"
@@ -76,8 +75,8 @@ export const observed = (Base: typeof StateMachine, observer: Observer): typeof 
       return evaluator
     }
 
-    override apply(...[batch, check]: Parameters<StateMachine["apply"]>): Evaluation | undefined {
-      return during(placed(batch, this.batches, this.serviceDue), () => super.apply(batch, check))
+    override installFromSource(batch: Batch, evaluate: () => Evaluation): Evaluation {
+      return during(batch, () => super.installFromSource(batch, evaluate))
     }
 
     override install(writeSet: WriteSet, own?: Evaluation): void {

@@ -56,7 +56,7 @@ export class Wallet {
     const { image, nowMs } = this.bench
     this.version = versionWith(provided)
     this.bench = Object.assign(this.start(), { nowMs })
-    this.bench.machine.restore(Image.decode(image))
+    this.bench.restore(Image.decode(image))
   }
 
   /** Charges as this version of Synod does. */

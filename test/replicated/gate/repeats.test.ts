@@ -46,7 +46,7 @@ describe("a repeated call", () => {
   ])("%s, also after a snapshot", (_, first, second, answer) => {
     const [before, after] = [new Bench(Shop), new Bench(Shop)]
     order(before, first)
-    after.machine.restore(Image.decode(before.image))
+    after.restore(Image.decode(before.image))
     expect([order(before, second), order(after, second)]).toMatchObject([answer, answer])
   })
 

@@ -264,7 +264,7 @@ describe("StateMachine: sessions (Ongaro 6.3)", () => {
     const session = bench.open()
     for (const request of [0, 1]) zero(bench, session, request)
     const other = new Bench(Counter)
-    other.machine.restore(Image.decode(bench.image))
+    other.restore(Image.decode(bench.image))
     for (const one of [bench, other]) {
       expect(zero(one, session, 2)).toEqual(refused)
       expect(zero(one, session, 2, 1)).toEqual(success(0))
@@ -396,7 +396,7 @@ describe("StateMachine: deadlines", () => {
       expect.objectContaining({ message: expect.stringMatching(/still due/) }),
     ]])
     const other = Bench.ofCommands(stuck)
-    other.machine.restore(Image.decode(bench.image))
+    other.restore(Image.decode(bench.image))
     other.nowMs = bench.nowMs
     for (const one of [bench, other]) {
       one.apply()
@@ -456,7 +456,7 @@ describe("StateMachine: images", () => {
     script(one, 0, 150)
     const other = new Bench(Counter, Leases, Misfit)
     script(other, 0, 20)
-    other.machine.restore(Image.decode(one.image))
+    other.restore(Image.decode(one.image))
     expect(other.image).toEqual(one.image)
     expect(other.machine.due).toBe(one.machine.due)
     script(one, 150, 300)
@@ -469,7 +469,7 @@ describe("StateMachine: images", () => {
     const session = one.open()
     one.call(session, "Counter.Add", { by: 3 }, { request: 0 })
     const other = new Bench(Counter)
-    other.machine.restore(Image.decode(one.image))
+    other.restore(Image.decode(one.image))
     expect(other.call(session, "Counter.Add", { by: 3 }, { request: 0 })).toEqual(success(3))
     expect(other.query("Counter.Get")).toEqual({ _tag: "Success", value: 3 })
   })
@@ -478,7 +478,7 @@ describe("StateMachine: images", () => {
     const one = new Bench(Counter)
     one.call(one.open(), "Counter.Add", { by: 3 })
     const other = new Bench(Counter, Misfit)
-    other.machine.restore(Image.decode(one.image))
+    other.restore(Image.decode(one.image))
     expect(other.query("Misfit.Peek", { change: false })).toEqual({ _tag: "Success", value: 7 })
     expect(other.query("Counter.Get")).toEqual({ _tag: "Success", value: 3 })
   })
@@ -486,19 +486,19 @@ describe("StateMachine: images", () => {
   it("an image of commands with a service that this replica lacks is refused", () => {
     const [one, other] = [Bench.ofCommands(Counter, Misfit), Bench.ofCommands(Misfit)]
     one.call(one.open(), "Counter.Add", { by: 3 })
-    expect(() => other.machine.restore(Image.decode(one.image))).toThrow(/service "Counter"/)
+    expect(() => other.restore(Image.decode(one.image))).toThrow(/service "Counter"/)
   })
 
   it("an image is cut into parts, but never within a character", () => {
     const bench = new Bench(Leases)
     bench.call(bench.open(), "Leases.Put", { key: "a", value: "🙂".repeat(500), forMs: 1 })
-    const parts = Image.encode(bench.machine.image, 64)
+    const parts = Image.encode(bench.contents, 64)
     expect(parts.length).toBeGreaterThan(15)
     for (const part of parts.slice(1)) {
       expect(part.length).toBeLessThanOrEqual(64)
       expect(part.isWellFormed()).toBe(true)
     }
-    expect(Image.decode(parts)).toEqual(bench.machine.image)
+    expect(Image.decode(parts)).toEqual(bench.contents)
   })
 
   it("an image of format 3 has this shape: if you change it, increment the format, so that other versions notice", () => {
@@ -524,9 +524,9 @@ describe("StateMachine: images", () => {
   })
 
   it("an image whose state this version of a service cannot read is refused, and the service is named", () => {
-    const image = { ...new Bench(Counter).machine.image }
+    const image = new Bench(Counter).contents
     const services = image.services.map((service) => ({ ...service, state: "three" }))
-    expect(() => new Bench(Counter).machine.restore({ ...image, services }))
+    expect(() => new Bench(Counter).restore({ ...image, services }))
       .toThrow(
         /^the state of service "Counter" does not match its Schema: .+; start this node with the version .+ that wrote it, or let the Schema decode/,
       )
@@ -549,7 +549,7 @@ describe("StateMachine: images", () => {
         /format 2, and this version reads 8.+run the older version/,
       ],
       [
-        Image.encode({ ...bench.machine.image, nowMs: -1 }),
+        Image.encode({ ...bench.contents, nowMs: -1 }),
         /claims format 6, but does not match it: .+; run the program/s,
       ],
       [["{}", ...body], /no valid header/],
@@ -564,7 +564,7 @@ describe("StateMachine: void batches", () => {
   const tick = (origin: string, seen: number, nowMs: number) => ({ ...batch(nowMs, []), origin, seen })
 
   it("a batch is void, and moves no time, if its proposer had missed another node's batch (Kung and Robinson 1981)", () => {
-    const { machine } = new Bench(Counter)
+    const { commands, machine } = new Bench(Counter)
     const applied = [
       tick("a", 0, 100),
       // Batches of one proposer may follow each other without waiting.
@@ -579,7 +579,7 @@ describe("StateMachine: void batches", () => {
       tick("a", 5, 103),
       tick("a", 5, 104),
       tick("b", 5, 902),
-    ].map((one) => machine.apply(one) !== undefined)
+    ].map((one) => commands.apply(one) !== undefined)
     expect(applied).toEqual([true, true, true, true, false, false, true, true, true, false])
     expect([machine.nowMs, machine.batches]).toEqual([104, 7])
   })
@@ -589,24 +589,24 @@ describe("StateMachine: void batches", () => {
     const session = bench.open()
     const add = Call({ session, request: 0, settled: 0, service: "Counter", procedure: "Add", payload: { by: 1 } })
     const { image } = bench
-    expect(bench.machine.apply({ ...batch(5, [add, Open({ nonce: "m" })]), origin: "late" })).toBeUndefined()
+    expect(bench.driver.apply({ ...batch(5, [add, Open({ nonce: "m" })]), origin: "late" })).toBeUndefined()
     expect(bench.image).toEqual(image)
   })
 
   it("a machine restored from an image finds the same batches void", () => {
     const [one, other] = [new Bench(Counter), new Bench(Counter)]
-    for (const late of [tick("a", 0, 100), tick("b", 1, 101)]) one.machine.apply(late)
-    other.machine.restore(one.machine.image)
-    expect(other.machine.apply(tick("a", 1, 900))).toBeUndefined()
-    expect(other.machine.apply(tick("b", 1, 102))?.answers).toEqual([])
+    for (const late of [tick("a", 0, 100), tick("b", 1, 101)]) one.commands.apply(late)
+    other.restore(one.contents)
+    expect(other.commands.apply(tick("a", 1, 900))).toBeUndefined()
+    expect(other.commands.apply(tick("b", 1, 102))?.answers).toEqual([])
   })
 })
 
 describe("StateMachine: time", () => {
   it("a batch with an earlier time does not set the machine back", () => {
     const bench = new Bench(Counter)
-    bench.machine.apply(batch(500, []))
-    bench.machine.apply(batch(100, []))
+    bench.commands.apply(batch(500, []))
+    bench.commands.apply(batch(100, []))
     expect(bench.machine.nowMs).toBe(500)
   })
 })

@@ -57,7 +57,7 @@ const admit = (proposer: Partial<Batch>, service: string, ...guests: ReadonlyArr
   const calls = guests.map((payload, request) =>
     Call({ session, request, settled: 0, service, procedure: "Admit", payload })
   )
-  const stop = Result.try({ try: () => bench.machine.apply({ ...batch(5, calls), ...proposer }), catch: String })
+  const stop = Result.try({ try: () => bench.commands.apply({ ...batch(5, calls), ...proposer }), catch: String })
   return { stop: Result.getOrUndefined(Result.flip(stop)), changes: bench.changes.flatMap(([, , changes]) => changes) }
 }
 

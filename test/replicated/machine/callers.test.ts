@@ -80,7 +80,7 @@ it("a machine that starts from a snapshot treats keys and guests like one that n
     })
     expect(two).toEqual(one)
     if (typeof one === "string") sessions.push(one)
-    restored.machine.restore(Image.decode(restored.image))
+    restored.restore(Image.decode(restored.image))
   }
   expect(restored.image).toEqual(steady.image)
 })

@@ -175,7 +175,7 @@ describe("a handler that calls other services", () => {
   it("leaves a machine that a snapshot restores", () => {
     const [{ bench, call }, other] = [running(Till.local.Sell({ goods: 1, money: 2 })), running(Effect.void)]
     call()
-    other.bench.machine.restore(Image.decode(bench.image))
+    other.bench.restore(Image.decode(bench.image))
     expect([other.left(), other.bench.image]).toEqual([[9, 8], bench.image])
   })
 })

@@ -7,9 +7,9 @@ it.each([0, 1])("a replica that has read a snapshot stores the same data as one 
   const [State, initial] = [Schema.Struct({ a: Schema.Int, b: Schema.Int }), { a: 0, b: 0 }]
   const ran = new Deployed(State, initial)
   ran.bench.rules = 2
-  const [one, other] = [ran.do(() => ({ b, a: 0 })), ran.deploy(State, initial)].map(({ bench: { machine } }) => {
-    finish(machine.converting())
-    return JSON.stringify(machine.recordOf("S").data)
+  const [one, other] = [ran.do(() => ({ b, a: 0 })), ran.deploy(State, initial)].map(({ bench }) => {
+    finish(bench.commands.converting())
+    return JSON.stringify(bench.machine.recordOf("S").data)
   })
   expect(one).toBe(other)
 })

@@ -119,7 +119,7 @@ describe("Due rows", () => {
     const { bench, ringAt } = start([{ name: "throws", atMs: 5 }, ...many(600, 10)])
     ringAt(10)
     const other = new Bench(House)
-    other.machine.restore(Image.decode(bench.image))
+    other.restore(Image.decode(bench.image))
     for (const nowMs of [11, 12, 10_010]) {
       ringAt(other.nowMs = nowMs)
       other.apply()
@@ -152,7 +152,7 @@ it("deadlines that rows have replaced are still in the snapshot, and run again u
   const bench = Bench.ofCommands(KeyValue)
   const session = bench.open()
   for (const timeToLiveMs of [900, 500]) bench.call(session, "KeyValue.Grant", { timeToLiveMs })
-  expect(bench.machine.image.services).toMatchObject([{ due: 500 }])
+  expect(bench.contents.services).toMatchObject([{ due: 500 }])
 
   bench.call(session, "KeyValue.Grant", { timeToLiveMs: 300 })
   bench.rules = 1

@@ -60,9 +60,9 @@ const add = (session: string): Entry =>
 const slotWith = (keepsCommands: boolean) => {
   let first: BatchResult | undefined
   const log: ResultLog = { path: "results", find: () => first, add: (result) => first = result, dropBefore: () => {} }
-  return ({ machine }: Bench, ...entries: ReadonlyArray<Entry>): void => {
+  return ({ commands }: Bench, ...entries: ReadonlyArray<Entry>): void => {
     const given = batch(0, entries)
-    machine.apply(given, (...made) => check(log, 1, given, ...made, keepsCommands))
+    commands.apply(given, (...made) => check(log, 1, given, ...made, keepsCommands))
   }
 }
 
@@ -114,7 +114,7 @@ describe("A replay with another Schema of the state", () => {
   it("goes on under PBFT or Mencius once a snapshot holds the last write", () => {
     const [first, next] = [Bench.ofCommands(adding(1)), Bench.ofCommands(adding(100, WithDefault))]
     first.apply(add(first.open()))
-    next.machine.restore(first.machine.image)
+    next.restore(first.contents)
     const run = slotWith(forGood)
     run(first)
     expect(() => run(next)).not.toThrow()
@@ -174,7 +174,7 @@ describe("A handler that fails with another field", () => {
     const first = { slot: 1, seed: 0, services: [{ ...service, isWritten: false, outputs: 385397060 }] }
     const log: ResultLog = { path: "results", find: () => first, add: () => {}, dropBefore: () => {} }
     const given = batch(0, [add(bench.open())])
-    expect(() => bench.machine.apply(given, (...made) => check(log, 1, given, ...made, forGood))).not.toThrow()
+    expect(() => bench.commands.apply(given, (...made) => check(log, 1, given, ...made, forGood))).not.toThrow()
   })
 
   it("is no fault against the votes of such a version", () => {
@@ -183,7 +183,7 @@ describe("A handler that fails with another field", () => {
       const witnesses = { isMajority: (count: number) => count > 1, recant: () => {} }
       const agreement = new Agreement({ self: "c", timers: { after: () => () => {} }, witnesses } as never)
       const given = batch(0, [add(bench.open())])
-      bench.machine.apply(given, (...made) => agreement.add(slot, 2, digestOf(given, ...made)))
+      bench.commands.apply(given, (...made) => agreement.add(slot, 2, digestOf(given, ...made)))
       agreement.hold({ _tag: "Leads", id: 1, leader: NodeId.make("c") }, (response) => responses.push(response))
       for (const node of "ab") agreement.count({ votes: { node, digests: [[2, digest]] } }, slot)
       return responses

@@ -64,7 +64,7 @@ describe("Machine: undefined", () => {
     expect(calls(before)).toEqual([swapped, cleared, touched, failed])
 
     const after = new Bench(Box)
-    after.machine.restore(Image.decode(before.image))
+    after.restore(Image.decode(before.image))
     expect(after.image).toEqual(before.image)
     expect(calls(after)).toEqual([swapped, cleared, touched, failed])
     expect(after.query("Box.Look")).toEqual(before.query("Box.Look"))

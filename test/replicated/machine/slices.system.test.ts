@@ -3,6 +3,7 @@ import { describe, expect, it } from "@effect/vitest"
 import { Effect, Equal, Exit, HashMap, Option, Schema, SchemaGetter } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { ReplicatedService, Table } from "../../../src/mod.ts"
+import { restoring } from "../../../src/replicated/machine/engines.ts"
 import { compile } from "../../../src/replicated/machine/service/Procedure.ts"
 import * as Image from "../../../src/replicated/machine/snapshot/Image.ts"
 import { piecesOf } from "../../../src/replicated/machine/snapshot/json.ts"
@@ -141,12 +142,12 @@ describe("A snapshot in steps", () => {
   it("holds the state of its beginning, even of bytes that a handler changes in place", () => {
     const bench = new Bench(Store)
     const session = bench.open()
-    const before = Image.encode(bench.machine.image, 1000)
+    const before = Image.encode(bench.contents, 1000)
     const rest: Array<string> = []
-    const work = Image.writing(bench.machine.image, (part) => rest.push(part), 1000)
+    const work = Image.writing(bench.contents, (part) => rest.push(part), 1000)
     work.next()
     bench.call(session, "Store.Change")
-    expect(Image.encode(bench.machine.image, 1000)).not.toEqual(before)
+    expect(Image.encode(bench.contents, 1000)).not.toEqual(before)
     expect([finish(work), ...rest]).toEqual(before)
   })
 
@@ -154,7 +155,7 @@ describe("A snapshot in steps", () => {
     const [source, target] = [new Bench(Store), new Bench(Store)]
     source.call(source.open(), "Store.Change")
     const before = target.image
-    const work: Work<void> = target.machine.restoring(Image.decode(source.image))
+    const work: Work<void> = restoring(target.machine, Image.decode(source.image))
     let steps = 0
     while (work.next().done !== true) if (++steps % 8 === 0) expect(target.image).toEqual(before)
     expect(steps).toBeGreaterThan(16)

@@ -45,14 +45,14 @@ describe("a call whose new state cannot be stored", () => {
   it("dies with the place and the cure, and changes nothing", () => {
     const bench = new Bench(Account)
     const session = bench.open()
-    const { image } = bench.machine
+    const image = bench.contents
     const deposit = (amount: number) => exitOf(bench.call(session, "Account.Deposit", { amount }))
     const sign = (owner: Schema.Json) => exitOf(bench.call(session, "Account.Sign", { owner }))
     expect(deposit(-150)).toEqual(died("nothing has changed: state.balance is -50", "greater than or equal to 0"))
     expect(deposit(0.5)).toEqual(died("state.balance is 100.5", "integer"))
     expect(sign({ name: "Ada", age: 36 })).toEqual(died("state.owner.age is not in the Schema", "add it to the Schema"))
     expect(sign({ name: null })).toEqual(died("state.owner.name is null", "Expected string"))
-    expect(bench.machine.image.services).toEqual(image.services)
+    expect(bench.contents.services).toEqual(image.services)
     expect(bench.changes).toEqual([])
     expect(deposit(5)).toEqual({ _tag: "Success", value: 105 })
   })
@@ -133,7 +133,7 @@ describe("a handler that changes its state in place", () => {
         ])
       })
       expect(answers[0]).toEqual(answers[1])
-      expect(inPlace.machine.image).toEqual(byCopy.machine.image)
+      expect(inPlace.contents).toEqual(byCopy.contents)
       const named = inPlace.defects.filter(([, defect]) => String(defect).includes("changed its state in place"))
       expect(new Set(named.map(([where]) => where))).toEqual(new Set(["Library.Change"]))
     })
@@ -299,7 +299,7 @@ describe("a state from an older version that its Schema refuses", () => {
       expect(before.call(session, "Loose.Put", { value })).toEqual(success(null))
       before.call(session, "Account.Deposit", { amount: 1 })
       const after = new Bench(Loose, Account)
-      after.machine.restore(Image.decode(before.image))
+      after.restore(Image.decode(before.image))
       for (const bench of [before, after]) {
         bench.rules = ClusterVersion.withCommands
         const session = bench.open()
@@ -311,7 +311,7 @@ describe("a state from an older version that its Schema refuses", () => {
         ]])
         expect(exitOf(bench.call(session, "Loose.Put", { value: 0.5 }))).toEqual(died("state.value is 0.5"))
         expect(bench.call(session, "Loose.Put", { value: 5 })).toEqual(success(null))
-        expect(bench.machine.image.services[1]).toMatchObject({ state: { value: 5 } })
+        expect(bench.contents.services[1]).toMatchObject({ state: { value: 5 } })
       }
     },
   )
@@ -333,7 +333,7 @@ describe("a record in a state", () => {
       }
       expect(book(before, "Ada")).toEqual(seats.map(() => success("sold")))
       const after = new Bench(Theatre)
-      after.machine.restore(Image.decode(before.image))
+      after.restore(Image.decode(before.image))
       for (const bench of [before, after]) expect(book(bench, "Bob")).toEqual(seats.map(() => success("taken by Ada")))
     })
   }

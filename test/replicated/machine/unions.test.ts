@@ -116,7 +116,7 @@ const ofCommands = <S>(schema: Schema.Codec<S, unknown>, initial: S, state: S, r
 }
 
 const formatOf = ({ bench }: Pick<Deployed<unknown>, "bench">, partLength?: number) =>
-  JSON.parse(Image.encode(bench.machine.image, partLength)[0]!).version
+  JSON.parse(Image.encode(bench.contents, partLength)[0]!).version
 
 it.each([[new Date(5), 8], ["soon", 3], ['{"~as":"Date","value":1}', 3]])(
   "a snapshot has a format that older versions refuse only if it names a type: %j",

@@ -50,9 +50,9 @@ describe("StateMachine: an older version of a service", () => {
   }
 
   it("refuses a snapshot whose state has an unknown field, rather than lose that field", () => {
-    const image = new Bench(Old).machine.image
+    const image = new Bench(Old).contents
     const services = image.services.map((service) => ({ ...service, state: { booked: 1, closed: true } }))
-    expect(() => new Bench(Old).machine.restore({ ...image, services }))
+    expect(() => new Bench(Old).restore({ ...image, services }))
       .toThrow(
         /^the state of service "Theatre" does not match its Schema: .*closed.*; start this node with the version/s,
       )
@@ -93,10 +93,10 @@ describe("StateMachine: a state whose Schema also decodes an older form", () => 
     },
   })
   const restored = (state?: Schema.Json) => {
-    const { machine } = new Bench(Bookings)
+    const { contents } = new Bench(Bookings)
     const bench = new Bench(Bookings)
-    const services = machine.image.services.map((service) => ({ ...service, state: state ?? service.state }))
-    bench.machine.restore({ ...machine.image, services })
+    const services = contents.services.map((service) => ({ ...service, state: state ?? service.state }))
+    bench.restore({ ...contents, services })
     return bench.call(bench.open(), "Bookings.Get")
   }
 

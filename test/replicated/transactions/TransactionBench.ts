@@ -103,7 +103,7 @@ export class TransactionBench {
   restart(services = this.services): void {
     const { image, nowMs } = this.bench
     this.bench = Object.assign(new Bench(...services), { nowMs })
-    this.bench.machine.restore(Image.decode(image))
+    this.bench.restore(Image.decode(image))
   }
 
   private hear(): void {

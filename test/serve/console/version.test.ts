@@ -2,7 +2,7 @@
 import { expect, it } from "@effect/vitest"
 import { Deferred, Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
-import type { InstalledState } from "../../../src/replicated/machine/InstalledState.ts"
+import type { StateMachine } from "../../../src/replicated/machine/StateMachine.ts"
 import { DataVersions } from "../../../src/replicated/replica/reads/DataVersions.ts"
 import { make } from "../../../src/services/http/mod.ts"
 import { KeyValue } from "../../../src/services/keyvalue/mod.ts"
@@ -12,7 +12,7 @@ import { alone } from "../../services/http/fixture.ts"
 const replica = () => {
   const records = new Map<string, object>()
   const machine = { batches: 0, looks: 0, records: { get: (name: string) => (machine.looks++, records.get(name)) } }
-  const versions = new DataVersions(machine as unknown as InstalledState)
+  const versions = new DataVersions(machine as unknown as StateMachine)
   const write = (service: string) => {
     machine.batches++
     records.set(service, { data: {} })

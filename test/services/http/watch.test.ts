@@ -97,7 +97,7 @@ describe("a watch by HTTP", () => {
     served(({ ask, handle, replica }) =>
       Effect.gen(function* () {
         yield* ask("PUT /v1/kv/a", { value: "1" })
-        const backup = replica.machine.image
+        const backup = replica.contents
         for (const value of ["2", "3"]) yield* ask("PUT /v1/kv/a", { value })
         const all = yield* eventsOf(handle, "GET /v1/watch?revision=1", 3)
         const resume = (id: string) => eventsOf(handle, "GET /v1/watch?key=a", 1, { "last-event-id": id })

@@ -425,11 +425,11 @@ it.effect("KeyValue: after 2,000 random calls, the store, its watch and its snap
       const stored = (entries: ReadonlyArray<{ readonly key: string; readonly value: string }>) =>
         new Map(entries.map(({ key, value }) => [key, value]))
       expect(stored((yield* kv.Range({})).entries)).toEqual(model)
-      const { image } = replica.machine
+      const image = replica.contents
       const { history } = replica.machine.records.get("KeyValue") ?? {}
       const changes = history?.image.kept.map((changes) => changes as unknown as ReadonlyArray<Change>) ?? []
       expect(changes.reduce(follow, new Map())).toEqual(model)
-      replica.machine.restore(image)
-      expect(replica.machine.image).toEqual(image)
+      replica.restore(image)
+      expect(replica.contents).toEqual(image)
       expect(stored((yield* kv.Range({})).entries)).toEqual(model)
     })).pipe(Random.withSeed("KeyValue")))

@@ -132,7 +132,7 @@ it.effect("LockServer: refuses names, owners, leases and lines that are too long
   ))
 
 it.effect("LockServer: refuses further claims while all together have reached their limit", () =>
-  run([LockServer], ({ machine }) =>
+  run([LockServer], (replica) =>
     Effect.gen(function* () {
       const locks = yield* LockServer.client
       const name = "n".repeat(1000)
@@ -157,20 +157,20 @@ it.effect("LockServer: refuses further claims while all together have reached th
       for (let index = 0; index < 10; index++) yield* locks.Acquire(claim(most + 1 + index, 100_000))
       expect(yield* Effect.flip(locks.Acquire(claim(most + 11)))).toMatchObject(refused)
       // The length is computed again when an image is restored.
-      machine.restore(Image.decode(Image.encode(machine.image)))
+      replica.restore(Image.decode(Image.encode(replica.contents)))
       expect(yield* Effect.flip(locks.Acquire(claim(most + 11)))).toMatchObject(refused)
       yield* locks.Release(claim(30))
       expect(yield* locks.Acquire(claim(most + 11))).toMatchObject({ claim: claim(most + 11).claim })
     })))
 
 it.effect("LockServer: claims and leases survive a restore from an image", () =>
-  run([LockServer], ({ machine }) =>
+  run([LockServer], (replica) =>
     Effect.gen(function* () {
       const locks = yield* LockServer.client
       for (const claim of ["a", "b"]) yield* acquire(locks, claim)
-      const { image } = machine
-      machine.restore(image)
-      expect(machine.image).toEqual(image)
+      const image = replica.contents
+      replica.restore(image)
+      expect(replica.contents).toEqual(image)
       expect(yield* locks.KeepAlive({ name: "printer", claim: "b" })).toMatchObject({ ahead: 1 })
       yield* TestClock.adjust(1000)
       expect(yield* locks.Inspect({ name: "printer" })).toMatchObject({ holder: null })

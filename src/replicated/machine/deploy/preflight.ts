@@ -11,8 +11,10 @@ import type { RowStores } from "../../../model/RowStore.ts"
 import { partAt } from "../../../model/storable/Storable.ts"
 import { toPart, toWriteSet } from "../log/Chain.ts"
 import { indexInWords } from "../codec/Placement.ts"
+import { CommandMachine } from "../commands/CommandMachine.ts"
 import { toBatch } from "../commands/packing.ts"
 import { snapshotFirst } from "../commands/results.ts"
+import { chooseBy, restoring } from "../engines.ts"
 import type { Compiled } from "../service/Procedure.ts"
 import { importing } from "../rows/StoredTables.ts"
 import type { Watchdog } from "../run/slice.ts"
@@ -109,16 +111,17 @@ export interface Source {
 function* restore(machine: StateMachine, { parts: all, stores }: Source): Work<void> {
   const parts = Iterator.from(all)
   const image = Image.decode(parts)
-  yield* machine.restoring(image, image.store && (yield* importing(stores, image.store, parts, 2 ** 20)))
+  yield* restoring(machine, image, image.store && (yield* importing(stores, image.store, parts, 2 ** 20)))
 }
 
-/** Does what a node would do at its start. Returns how many calls it has run again. */
+/** Does to a new machine what a node would do at its start. Returns how many calls it has run again. */
 export function* replay(
   machine: StateMachine,
   snapshot: Source | undefined,
   commands: Iterable<unknown>,
 ): Work<number> {
-  if (snapshot !== undefined) yield* restore(machine, snapshot)
+  if (snapshot === undefined) CommandMachine.start(machine)
+  else yield* restore(machine, snapshot)
   let calls = 0
   for (const command of commands) {
     yield costOfRow
@@ -126,18 +129,21 @@ export function* replay(
     if (part === undefined) {
       const batch = toBatch(command)
       if (Exit.isFailure(batch)) throw Cause.squash(batch.cause)
-      if (machine.apply(batch.value) !== undefined) {
+      const source = CommandMachine.of(machine)
+      if (source?.apply(batch.value) !== undefined) {
         calls += batch.value.entries.filter(({ _tag }) => _tag === "Call").length
       }
-      if (machine.mustConvert) yield* machine.converting()
+      if (source?.hasEnded === true) yield* source.converting()
     } else {
+      chooseBy(machine, part)
       const link = machine.link(part)
       if (link._tag !== "Complete") continue
       machine.install(toWriteSet(part, link.text))
       yield link.text.length
     }
   }
-  if (!machine.isStored) yield* machine.converting()
+  const source = CommandMachine.of(machine)
+  if (source !== undefined) yield* source.converting()
   return calls
 }
 

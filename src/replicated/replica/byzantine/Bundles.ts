@@ -14,7 +14,6 @@ import type { Keys } from "../../../model/Keys.ts"
 import type { NodeId } from "../../../model/NodeId.ts"
 import type { Key } from "../../machine/sessions/IdempotencyCache.ts"
 import type { StateMachineImage } from "../../machine/snapshot/Image.ts"
-import type { Work } from "../../machine/snapshot/Work.ts"
 import type { StateMachine } from "../../machine/StateMachine.ts"
 import { isOfMembers, isOfTransactions } from "../../wire/envelopes.ts"
 import { type Contents, decodeContents } from "../../wire/frames.ts"
@@ -26,6 +25,7 @@ import { maxPoolLength } from "../limits.ts"
 import { keysOf } from "../admission/keys.ts"
 import { checkPayload } from "../admission/payloads.ts"
 import { type Owner, SharedRoom } from "../space/SharedRoom.ts"
+import { Compactor, type CompactorParts } from "../space/Compactor.ts"
 
 /** The keys with which a replica checks clients and other nodes, and signs its answers. */
 export interface NodeKeys extends Keys {
@@ -302,15 +302,16 @@ export class Signers {
   }
 }
 
-/** A state machine whose snapshots hold these signers too. */
-export const withSigners = (Machine: typeof StateMachine, signers: Signers): typeof StateMachine =>
-  class extends Machine {
-    override get image(): StateMachineImage {
-      return { ...super.image, signers: signers.image }
-    }
+/** Its snapshots hold the signers too. */
+export class CompactorWithSigners extends Compactor {
+  private readonly signers: Signers
 
-    override *restoring(image: StateMachineImage): Work<void> {
-      yield* super.restoring(image)
-      signers.restore(image.signers)
-    }
+  constructor(parts: CompactorParts, signers: Signers) {
+    super(parts)
+    this.signers = signers
   }
+
+  protected override get image(): StateMachineImage {
+    return { ...super.image, signers: this.signers.image }
+  }
+}

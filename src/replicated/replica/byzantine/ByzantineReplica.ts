@@ -9,15 +9,16 @@ import { invariant } from "../../../internal/invariant.ts"
 import type { NodeId } from "../../../model/NodeId.ts"
 import { type CommandCheck, type Dissent, ReplicatedLog } from "../../../protocols/ReplicatedLog.ts"
 import type { Batch } from "../../machine/Batch.ts"
+import { CommandMachine } from "../../machine/commands/CommandMachine.ts"
 import type { Evaluation } from "../../machine/Evaluator.ts"
 import type { Limits } from "../../machine/limits.ts"
-import type { InvalidImage } from "../../machine/snapshot/Image.ts"
+import type { InvalidImage, StateMachineImage } from "../../machine/snapshot/Image.ts"
 import { type Relay, statements } from "../../wire/signed.ts"
 import type { Request } from "../../wire/messages.ts"
 import type { Status } from "../../wire/Status.ts"
 import { Applier } from "../Applier.ts"
 import { runCommands } from "../commands/runCommands.ts"
-import { Compactor } from "../space/Compactor.ts"
+import type { Compactor } from "../space/Compactor.ts"
 import { type Core, Machine, makeCore, supervise } from "../core.ts"
 import * as Gauges from "../reports/gauges.ts"
 import { maxHeldLength } from "../limits.ts"
@@ -26,7 +27,7 @@ import type { RunningReplica } from "../Replica.ts"
 import { SharedRoom } from "../space/SharedRoom.ts"
 import { makeStatus } from "../reports/status.ts"
 import { isTraffic } from "../reports/TrafficMeter.ts"
-import { Bundles, type NodeKeys, Pool, Signers, type Verified, withSigners } from "./Bundles.ts"
+import { Bundles, CompactorWithSigners, type NodeKeys, Pool, Signers, type Verified } from "./Bundles.ts"
 import { Executor } from "./Executor.ts"
 import { Primary, Watchdog } from "./Primary.ts"
 import * as Proposal from "./Proposal.ts"
@@ -81,10 +82,10 @@ export const make: (
       return yield* new InvalidReplica({ node: id, problem })
     }
 
-    const signers = new Signers()
-    const core = yield* makeCore(withSigners(yield* Machine, signers), services, options)
+    const core = yield* makeCore(yield* Machine, services, options)
     const { budget, fork, machine } = core
-    const parts = new Parts(core, options, limits, signers, (reason) => fork(byzantine.suspect(reason)))
+    CommandMachine.start(machine)
+    const parts = new Parts(core, options, limits, (reason) => fork(byzantine.suspect(reason)))
     const { applier, bundles, compactor, wallMs } = parts
     yield* applier.restore
     const failure = yield* supervise(core, parts)
@@ -126,23 +127,24 @@ class Parts {
   readonly replies: Replies
   readonly compactor: Compactor
 
+  private readonly signers = new Signers()
   private readonly earlyWatches: Dependencies["earlyWatches"] = new Map()
   private stopped: string | undefined
   private leads = false
   private readonly core: Core
   private readonly options: Options
 
-  constructor(core: Core, options: Options, limits: Limits, signers: Signers, suspect: (reason: string) => void) {
+  constructor(core: Core, options: Options, limits: Limits, suspect: (reason: string) => void) {
     this.core = core
     const { keys, primaryTimeoutMs } = this.options = options
-    const { onApplied, onProgress, onRestored, relay, wallMs } = this
+    const { onApplied, onProgress, onRestored, relay, signers, wallMs } = this
     const bundles = this.bundles = new Bundles(keys, core.machine)
     const pool = this.pool = new Pool(signers)
     this.primary = new Primary({ ...core, pool, limits, wallMs })
     this.watchdog = new Watchdog({ ...core, pool, signers, timeoutMs: primaryTimeoutMs, relay, suspect, wallMs })
     this.executor = new Executor({ ...core, bundles, signers })
     this.replies = new Replies(keys, signers)
-    const compactor = this.compactor = new Compactor(core)
+    const compactor = this.compactor = new CompactorWithSigners(core, signers)
     // A client counts on this node to refuse any other result, even after a power failure.
     const runner = { ...core, compactor, onEvaluated: () => core.results?.sync?.() }
     const engine = { apply: runCommands(runner, (command) => this.executor.read(command), onApplied) }
@@ -221,8 +223,9 @@ class Parts {
     this.onWaiting()
   }
 
-  private readonly onRestored = (): void => {
+  private readonly onRestored = (image: StateMachineImage): void => {
     const { machine, watches } = this.core
+    this.signers.restore(image.signers)
     this.replies.restored()
     this.watchdog.noteLag()
     for (const [name, { history }] of machine.records) watches.replaced(name, history)

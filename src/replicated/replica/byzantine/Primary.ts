@@ -5,6 +5,7 @@
  * @module
  */
 import { Effect, Exit } from "effect"
+import { uniqueIndexesOf } from "../../machine/commands/CommandMachine.ts"
 import * as ClusterVersion from "../../machine/log/ClusterVersion.ts"
 import * as Limits from "../../machine/limits.ts"
 import type { StateMachine } from "../../machine/StateMachine.ts"
@@ -107,7 +108,7 @@ export class Primary {
       nowMs,
       seed: seed(),
       rules: ClusterVersion.withCommands,
-      unique: machine.uniqueIndexes,
+      unique: uniqueIndexesOf(machine),
       ...configures && { limits },
       ...full && { full: { ...full, mostBytes: Math.floor(full.mostBytes) } },
       bundles: bundles.map((one) => ({ bundle: one.bundle, notes: Proposal.notesOn(one, machine, full) })),

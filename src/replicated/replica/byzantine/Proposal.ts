@@ -8,6 +8,7 @@ import { nestsAtMost } from "../../../model/Json.ts"
 import { NodeId } from "../../../model/NodeId.ts"
 import * as SchemaCodec from "../../../runtime/SchemaCodec.ts"
 import { IndexName } from "../../machine/Batch.ts"
+import { uniqueIndexesOf } from "../../machine/commands/CommandMachine.ts"
 import * as ClusterVersion from "../../machine/log/ClusterVersion.ts"
 import { Key } from "../../machine/sessions/IdempotencyCache.ts"
 import * as Limits from "../../machine/limits.ts"
@@ -91,7 +92,7 @@ const problemWithHead = (
   if (rules !== ClusterVersion.withCommands) {
     return `it follows rules ${rules}, and this node rules ${ClusterVersion.withCommands}`
   }
-  if (JSON.stringify(unique) !== JSON.stringify(machine.uniqueIndexes)) return "it names other unique indexes"
+  if (JSON.stringify(unique) !== JSON.stringify(uniqueIndexesOf(machine))) return "it names other unique indexes"
   if (limits !== undefined && !Limits.equals(limits, ownLimits)) {
     return 'it sets other limits than those of this node: give all nodes the same "quota"'
   }

@@ -7,6 +7,7 @@
 import { InFlight } from "../../../internal/InFlight.ts"
 import type { Batch, Call } from "../../machine/Batch.ts"
 import { withCommands, withWriteSets } from "../../machine/log/ClusterVersion.ts"
+import { CommandMachine, uniqueIndexesOf } from "../../machine/commands/CommandMachine.ts"
 import { unconvertibleIn } from "../../machine/commands/conversion.ts"
 import { toBatch, toCommand } from "../../machine/commands/packing.ts"
 import type { Evaluation } from "../../machine/Evaluator.ts"
@@ -50,12 +51,17 @@ export class CommandEngine implements Engine {
     this.apply = runCommands(parts, toBatch, (batch, evaluation) => this.applied(batch, evaluation))
   }
 
+  /** `undefined` once the log holds write sets. */
+  get machine(): CommandMachine | undefined {
+    return CommandMachine.of(this.with.machine)
+  }
+
   /** Once all members know write sets, it proposes only the empty batch that ends the commands. */
   propose(): void {
     const { machine, nowMs, queue, rules: { latest } } = this.with
     if (latest < withWriteSets || (this.kept !== undefined && nowMs() < this.kept.untilMs)) {
       while (!queue.isEmpty) this.submit(queue.take(latest, machine))
-    } else if (this.proposed.size === 0 && !machine.mustConvert) this.proposeEnd()
+    } else if (this.proposed.size === 0 && this.machine?.hasEnded !== true) this.proposeEnd()
   }
 
   /** Proposes a batch without requests. */
@@ -81,13 +87,12 @@ export class CommandEngine implements Engine {
 
   /** The log must hear of a change to the unique indexes. */
   needsTick(): boolean {
-    const { machine } = this.with
-    return machine.batches > 0 && machine.commands?.unique.areInLog === false
+    return this.with.machine.batches > 0 && this.machine?.evaluator.unique.areInLog === false
   }
 
   warnings(): ReadonlyArray<string> {
     const { machine, rules } = this.with
-    if (this.kept !== undefined && machine.commands !== undefined) return [keptFor(this.kept.service)]
+    if (this.kept !== undefined && this.machine !== undefined) return [keptFor(this.kept.service)]
     return rules.canAdopt && !rules.keepsCommands && machine.batches > 0 && rules.latest < withWriteSets
       ? [heldBack]
       : []
@@ -95,8 +100,8 @@ export class CommandEngine implements Engine {
 
   /** Ends the commands, unless that would change a value. */
   private proposeEnd(): void {
-    const { machine: { commands }, nowMs } = this.with
-    const service = commands && unconvertibleIn(commands)
+    const { machine, with: { nowMs } } = this
+    const service = machine && unconvertibleIn(machine.evaluator)
     this.kept = service === undefined ? undefined : { service, untilMs: nowMs() + searchEveryMs }
     return this.kept === undefined ? this.proposeTick() : this.propose()
   }
@@ -108,7 +113,7 @@ export class CommandEngine implements Engine {
     const sealed = !rules.canAdopt && { isSealed: true }
     // All members know the later rules, so the batch may still name a restoration.
     const kept = this.kept && { rules: Math.min(rules.latest, withCommands) }
-    const command = toCommand({ ...batch, ...concurrent, ...sealed, ...kept, unique: machine.uniqueIndexes })
+    const command = toCommand({ ...batch, ...concurrent, ...sealed, ...kept, unique: uniqueIndexesOf(machine) })
     submit(command, (cause) => this.fail(batch.number, outcomeOf(cause)))
   }
 

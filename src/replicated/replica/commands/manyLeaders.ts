@@ -10,6 +10,7 @@ import { irreplaceable } from "../../../model/Membership.ts"
 import type { NodeId } from "../../../model/NodeId.ts"
 import { Slot } from "../../../model/Slot.ts"
 import type { ReplicatedLogService } from "../../../protocols/ReplicatedLog.ts"
+import { CommandMachine } from "../../machine/commands/CommandMachine.ts"
 import { uncountedIn } from "../../machine/commands/Digest.ts"
 import { digestOf } from "../../machine/commands/results.ts"
 import type * as Service from "../../machine/service/Service.ts"
@@ -158,6 +159,7 @@ export const withManyLeaders: (base: Base) => Effect.Effect<Parts, InvalidReplic
     const { host, id, others, services } = options
     const problem = problemWithServices(services)
     if (problem !== undefined) return yield* new InvalidReplica({ node: id, problem })
+    CommandMachine.start(plain.machine)
     const witnesses = others && host?.onlyView &&
       new Witnesses({ ...plain, others, members: host.onlyView.members.length })
     const agreement = witnesses && new Agreement({ ...plain, witnesses })

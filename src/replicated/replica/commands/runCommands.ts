@@ -8,6 +8,7 @@ import type { Slot } from "../../../model/Slot.ts"
 import { ForeignCommand } from "../../../protocols/ReplicatedLog.ts"
 import type { Batch } from "../../machine/Batch.ts"
 import type { CommandEvaluator } from "../../machine/commands/CommandEvaluator.ts"
+import { CommandMachine } from "../../machine/commands/CommandMachine.ts"
 import type { toBatch } from "../../machine/commands/packing.ts"
 import * as Results from "../../machine/commands/results.ts"
 import type { Evaluation } from "../../machine/Evaluator.ts"
@@ -39,7 +40,8 @@ export const runCommands = (
     throw new ForeignCommand({ slot, index, problem })
   }
   const batch = found.value
-  const evaluation = machine.apply(batch, (...made) => {
+  const commands = CommandMachine.of(machine)
+  const evaluation = commands?.apply(batch, (...made) => {
     if (results !== undefined) {
       Results.check(results, slot, batch, ...made, log.allPropose || log.byzantine !== undefined)
     }
@@ -49,8 +51,8 @@ export const runCommands = (
   const { bytes = bytesIn(command), entries, length } = batch
   compactor.applied(length + entryLength * (1 + entries.length))
   budget.applied(bytes, entries.reduce((calls, { _tag }) => calls + Number(_tag === "Call"), 0))
-  if (evaluation === undefined || machine.commands === undefined) return entries.length
-  backlogs.observe(machine.commands)
-  if (machine.commands.unique.hasChanged && machine.batches > 1) compactor.dropAll()
+  if (evaluation === undefined || commands === undefined) return entries.length
+  backlogs.observe(commands.evaluator)
+  if (commands.evaluator.unique.hasChanged && machine.batches > 1) compactor.dropAll()
   return entries.length + evaluation.writeSet.dueRows
 }

@@ -205,8 +205,7 @@ export class Compatibility {
 
   /** Call it now and then, once the log is replayed. It also keeps a follower's values near its data, ready for a takeover. */
   check(): void {
-    const { fork, isLeader, machine, reads } = this.with
-    if (!machine.isStored) return
+    const { fork, isLeader, reads } = this.with
     const { warnings } = this
     for (const warning of warnings) if (!this.logged.includes(warning)) fork(Effect.logWarning(warning))
     this.logged = warnings
@@ -248,8 +247,10 @@ export class Compatibility {
   }
 
   private get used(): ReadonlyArray<ServiceInstance> {
-    const { isStored, services } = this.with.machine
-    return isStored ? [...services.values()].filter((one) => storedStateOf(one).stored !== undefined) : []
+    const { machine } = this.with
+    return [...machine.services.values()].filter(({ service }) =>
+      machine.recordOf(service.name).data.stored !== undefined
+    )
   }
 
   private versionOf(instance: ServiceInstance): string {

@@ -10,6 +10,7 @@
 import { Schema } from "effect"
 import { once } from "../../../internal/memoize.ts"
 import { NodeId } from "../../../model/NodeId.ts"
+import { inCharge } from "../../machine/engines.ts"
 import type { StateMachine } from "../../machine/StateMachine.ts"
 import { Checkpoint, type Digests, type Divergence } from "../../wire/Status.ts"
 
@@ -211,14 +212,14 @@ export class Checkpoints {
       end: this.end,
       log: logDigest === undefined ? null : { since: logDigest.since, digest: logDigest.digest },
       // Until the first batch, a state is only the `initial` of this node's code. A log of write sets replaces it.
-      services: batches === 0 ? [] : this.machine.digests(),
+      services: batches === 0 ? [] : inCharge(this.machine).digests(),
     }
   }
 
   private begin(): void {
     this.from = this.end
     this.second = secondOf(this.machine)
-    this.machine.checkpointed()
+    inCharge(this.machine).checkpointed?.()
   }
 }
 

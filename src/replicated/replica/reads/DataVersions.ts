@@ -4,7 +4,7 @@
  * @module
  */
 import { Effect } from "effect"
-import type { InstalledState } from "../../machine/InstalledState.ts"
+import type { StateMachine } from "../../machine/StateMachine.ts"
 import { type Data, unused } from "../../machine/stored/StoredState.ts"
 import { maxVersionWaitMs } from "../limits.ts"
 import { Waiters } from "../Waiters.ts"
@@ -13,9 +13,9 @@ import { Waiters } from "../Waiters.ts"
 export class DataVersions {
   private readonly versions = new WeakMap<Data, number>()
   private readonly waiters = new Waiters()
-  private readonly machine: InstalledState
+  private readonly machine: StateMachine
 
-  constructor(machine: InstalledState) {
+  constructor(machine: StateMachine) {
     this.machine = machine
   }
 

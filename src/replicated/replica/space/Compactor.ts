@@ -8,6 +8,7 @@ import { messageOf } from "../../../internal/messageOf.ts"
 import { longRest } from "../../../internal/time/rest.ts"
 import * as Slot from "../../../model/Slot.ts"
 import type { Snapshot, SnapshotDraft } from "../../../protocols/ReplicatedLog.ts"
+import { inCharge } from "../../machine/engines.ts"
 import * as Image from "../../machine/snapshot/Image.ts"
 import type { StateMachineImage } from "../../machine/snapshot/Image.ts"
 import { finish, type Work } from "../../machine/snapshot/Work.ts"
@@ -174,12 +175,17 @@ export class Compactor {
       )
     }
     try {
-      return machine.isFrozen
-        ? inSlices(into(draft(end), machine.imageOfUsed), longRest)
-        : Effect.succeed(finish(into(inMemory(end), machine.imageOfUsed)))
+      return inCharge(machine).isMutable === true
+        ? Effect.succeed(finish(into(inMemory(end), this.image)))
+        : inSlices(into(draft(end), this.image), longRest)
     } catch (defect) {
       return Effect.fail(defect)
     }
+  }
+
+  /** The image of a machine without a store. */
+  protected get image(): StateMachineImage {
+    return inCharge(this.with.machine).image
   }
 
   /** The log keeps its slots until it takes the snapshot. That takes long while another node copies the last one. */

@@ -81,10 +81,10 @@ export class RowKeeper {
 
   /** Begins to move the tables that have grown too large for the heap. */
   moveLarge(): void {
-    const { fork, heapLength, machine, machine: { isStored, records } } = this.with
+    const { fork, heapLength, machine, machine: { records } } = this.with
     this.sinceLook = 0
-    if (isStored && !this.hasPreloaded) this.preloadIfNear()
-    const large = isStored && this.warning === undefined ? tooLarge(records, heapLength) : []
+    if (!this.hasPreloaded) this.preloadIfNear()
+    const large = this.warning === undefined ? tooLarge(records, heapLength) : []
     const tables = large.length > 0 ? machine.tables ??= this.create() : undefined
     if (tables !== undefined) {
       machine.catchUp()

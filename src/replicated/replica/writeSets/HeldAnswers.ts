@@ -8,7 +8,7 @@
  */
 import { invariant } from "../../../internal/invariant.ts"
 import type { Evaluation } from "../../machine/Evaluator.ts"
-import type { InstalledState } from "../../machine/InstalledState.ts"
+import type { StateMachine } from "../../machine/StateMachine.ts"
 import type { Request, RequestQueue, Unanswered } from "../RequestQueue.ts"
 
 /** A write set that is proposed and not yet installed. */
@@ -30,7 +30,7 @@ export interface Proposal {
 /** Invariant: each proposal was evaluated on top of the one before it, and the first on top of the installed state. */
 export class HeldAnswers {
   private readonly proposals: Array<Proposal> = []
-  private readonly machine: Pick<InstalledState, "batches" | "chain">
+  private readonly machine: Pick<StateMachine, "batches" | "chain">
   private readonly queue: RequestQueue
 
   constructor(machine: HeldAnswers["machine"], queue: RequestQueue) {

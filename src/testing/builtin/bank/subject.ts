@@ -10,7 +10,6 @@ import { make } from "../../../replicated/client/ReplicatedClient.ts"
 import type { ReplicatedClientService } from "../../../replicated/client/ReplicatedClientService.ts"
 import type { Transport } from "../../../replicated/client/Transport.ts"
 import type { Answer, Batch, Call } from "../../../replicated/machine/Batch.ts"
-import type { StateMachineImage } from "../../../replicated/machine/snapshot/Image.ts"
 import type { Work } from "../../../replicated/machine/snapshot/Work.ts"
 import { StateMachine } from "../../../replicated/machine/StateMachine.ts"
 import { isWaiting } from "../../../replicated/machine/transactions/Scheduler.ts"
@@ -102,13 +101,13 @@ class TransactionChecker {
       this.#applied(machine, before, evaluated)
     }
     return class extends observed(Base, { installing }) {
-      override imageWith(...given: Parameters<StateMachine["imageWith"]>): StateMachineImage {
+      override get imageOfClients(): StateMachine["imageOfClients"] {
         if (this.transactions.open.size > 0) reached("a snapshot with open transactions")
-        return super.imageWith(...given)
+        return super.imageOfClients
       }
 
-      override *restoring(...given: Parameters<StateMachine["restoring"]>): Work<void> {
-        yield* super.restoring(...given)
+      override *replacing(...given: Parameters<StateMachine["replacing"]>): Work<void> {
+        yield* super.replacing(...given)
         if (this.transactions.open.size > 0) reached("a replica that took open transactions from a snapshot")
       }
     }

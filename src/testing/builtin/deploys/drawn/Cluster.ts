@@ -66,7 +66,6 @@ class Node {
     this.stores = stores ?? newStores()
     this.disk = { parts: disk.parts, log: [] }
     if (disk.parts.length > 0) this.restore(Iterator.from(disk.parts), stores !== undefined)
-    else finish(this.machine.converting())
     this.install(disk.log)
     if (stores === undefined && disk.parts.length > 0) this.snapshot()
   }

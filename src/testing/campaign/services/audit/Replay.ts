@@ -9,6 +9,7 @@ import type { Procedure } from "../../../../replicated/client/calls.ts"
 import type { Invariant } from "../../../../replicated/Invariant.ts"
 import type { Answer, Batch, Call } from "../../../../replicated/machine/Batch.ts"
 import { CommandEvaluator } from "../../../../replicated/machine/commands/CommandEvaluator.ts"
+import { CommandMachine } from "../../../../replicated/machine/commands/CommandMachine.ts"
 import { Migrations } from "../../../../replicated/machine/deploy/Migrations.ts"
 import { type Evaluation, Evaluator, type Run } from "../../../../replicated/machine/Evaluator.ts"
 import type { Frame } from "../../../../replicated/machine/run/Frame.ts"
@@ -52,7 +53,7 @@ abstract class Stepwise extends CommandEvaluator {
   protected abstract paused(execution?: Execution): void
 
   constructor(...[services, ...rest]: ConstructorParameters<typeof StateMachine>) {
-    super(new StateMachine(services.map(withoutMigrations), ...rest))
+    super(CommandMachine.start(new StateMachine(services.map(withoutMigrations), ...rest)).installed)
     this.settle()
   }
 
