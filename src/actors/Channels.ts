@@ -104,8 +104,10 @@ export const post = (
     entry.kind === "message" && channel.source !== channel.target,
     "a channel takes only messages that leave their bucket",
   )
+  invariant(entry.dueMs !== null, "a message leaves its lane before its turn")
   const last = sentSoFar(channels, channel)
   // A split has moved the receiver of a stopped message. That must not cost its new neighbours a whole time limit.
+  // The fault comes first, because older versions take any piece that begins with an object for the start of a message.
   const sent = fault?.allowance === "short" ? { fault, ...entry } : entry
   const pieces = Array.from(cut([JSON.stringify(sent)], knobs.maxLetterLength))
   const letters = pieces.map((text, at) => ({
@@ -242,25 +244,38 @@ export const drop = (channels: Channels, received: ReadonlyArray<Receipt>): Chan
   }
 }
 
-/** Only the first piece of a message begins like this, since only its first field can be an object, and its texts have their quotes escaped. */
-const isFirst = ({ text }: Letter): boolean => /^\{"\w/.test(text)
+/** The waiting letters of one message. Its first ones may have arrived, and been dropped. */
+type Waiting =
+  | { readonly _tag: "Whole"; readonly text: string }
+  | { readonly _tag: "Rest"; readonly letters: number }
 
-/** The messages that wait in the channels, apart from one whose first pieces have left. */
-export function* messagesIn({ letters }: Channels): Generator<Outbox.Entry> {
-  let text: string | undefined
+const parse = Schema.decodeOption(Schema.fromJsonString(Schema.Unknown))
+
+/** Letters mark only the end of a message. But the JSON of an object without its start is never JSON itself. */
+function* waitingIn(letters: Iterable<Letter>): Generator<Waiting> {
+  const pieces: Array<string> = []
   for (const letter of letters) {
-    if (!isOutgoing(letter)) continue
-    text = isFirst(letter) ? letter.text : text?.concat(letter.text)
+    pieces.push(letter.text)
     if (!letter.isLast) continue
-    if (text !== undefined) yield decodeEntry(text)
-    text = undefined
+    const text = pieces.join("")
+    yield Option.isSome(parse(text)) ? { _tag: "Whole", text } : { _tag: "Rest", letters: pieces.length }
+    pieces.length = 0
+  }
+}
+
+/** The messages that wait in the channels, apart from those whose first pieces have left. */
+export function* messagesIn({ letters }: Channels): Generator<Outbox.Entry> {
+  for (const waiting of waitingIn(Iterable.filter(letters, isOutgoing))) {
+    if (waiting._tag === "Whole") yield decodeEntry(waiting.text)
   }
 }
 
 const sentOn = ({ letters }: Channels, { holds: _holds, ...counter }: Receipt): Sent => {
   const range = { prefix: keyOf(counter) }
-  const broken = Iterable.size(Iterable.takeWhile(Table.range(letters, range), (letter) => !isFirst(letter)))
-  return { ...counter, dropped: counter.number - Table.count(letters, range), broken }
+  const dropped = counter.number - Table.count(letters, range)
+  invariant(dropped >= 0, "a channel has more letters than it has sent")
+  const [first] = waitingIn(Table.range(letters, range))
+  return { ...counter, dropped, broken: first?._tag === "Rest" ? first.letters : 0 }
 }
 
 /** A partition's own ends of the channels that lead to a range of buckets. */

@@ -7,7 +7,7 @@
  * @module
  */
 import { Number, Option, Schema } from "effect"
-import { violated } from "../internal/invariant.ts"
+import { invariant, violated } from "../internal/invariant.ts"
 import * as Table from "../model/Table.ts"
 import { open, typed } from "../model/table/opening.ts"
 import { nameOfActor, shortened } from "../replicated/machine/run/Runnable.ts"
@@ -94,27 +94,33 @@ export type Job = Entry & { readonly kind: "job"; readonly id: string }
 /** A timer. It has no lane to wait in. */
 export type Timer = Entry & { readonly kind: "timer"; readonly dateMs: number }
 
+/** An entry that is set aside for an operator. It is never due. */
+type Failed = Entry & { readonly kind: "failed"; readonly fault: Fault }
+
 /** What an entry is. A timer that has failed is a `FailedMessage`. */
 export type Variant =
-  | { readonly _tag: "Message" | "Scheduled" | "FailedMessage"; readonly entry: Entry }
+  | { readonly _tag: "Message"; readonly entry: Entry }
+  | { readonly _tag: "Scheduled"; readonly entry: Entry }
   | { readonly _tag: "Timer"; readonly entry: Timer }
   | { readonly _tag: "Job"; readonly entry: Job }
-  | { readonly _tag: "FailedJob"; readonly entry: Entry & { readonly id: string } }
+  | { readonly _tag: "FailedMessage"; readonly entry: Failed }
+  | { readonly _tag: "FailedJob"; readonly entry: Failed }
 
-const hasId = (entry: Entry): entry is Entry & { readonly id: string } => entry.id !== undefined
+/** Whether an entry is a job, in its lane or set aside. The stored kind "failed" does not say that, so the id must. */
+export const isOfJob = ({ id }: Draft): boolean => id !== undefined
 
-export const isJob = (entry: Entry): entry is Job => entry.kind === "job" && hasId(entry)
+export const isJob = (entry: Entry): entry is Job => entry.kind === "job" && isOfJob(entry)
 
 const isTimer = (entry: Entry): entry is Timer => entry.kind === "timer" && entry.dateMs !== null
 
+const isFailed = (entry: Entry): entry is Failed => entry.kind === "failed" && entry.fault !== undefined
+
 /** Throws if the fields of an entry do not fit its kind. */
 export const variantOf = (entry: Entry): Variant => {
-  const { dateMs, fault, kind } = entry
-  if (kind === "failed" && fault !== undefined) {
-    return hasId(entry) ? { _tag: "FailedJob", entry } : { _tag: "FailedMessage", entry }
-  }
+  const { dateMs, kind } = entry
+  if (isFailed(entry)) return { _tag: isOfJob(entry) ? "FailedJob" : "FailedMessage", entry }
   if (isJob(entry)) return { _tag: "Job", entry }
-  if (hasId(entry)) return violated(`an entry of the kind "${kind}" has the id of a job`)
+  if (isOfJob(entry)) return violated(`an entry of the kind "${kind}" has the id of a job`)
   if (isTimer(entry)) return { _tag: "Timer", entry }
   if (kind === "message" && dateMs === null) return { _tag: "Message", entry }
   if (kind === "scheduled" && dateMs !== null) return { _tag: "Scheduled", entry }
@@ -154,7 +160,7 @@ export const originOfJob = (job: Entry): string => job.crowd ?? originOf(job.ser
 export const accounts = {
   origin: ({ origin }: Charged): string => origin,
   sender: ({ actor }: Charged): string => actor,
-  receiver: ({ id, lane, procedure }: Charged): string => id === undefined ? receiverOf(lane) : procedure,
+  receiver: (charged: Charged): string => isOfJob(charged) ? charged.procedure : receiverOf(charged.lane),
 }
 export type Account = keyof typeof accounts
 
@@ -273,7 +279,10 @@ export const remove = (outbox: Outbox, entry: Entry, now: Now): Outbox => {
   if (entry.dueMs === null && !isFirst(now.isReplayed ? outbox : Table.unlocked(outbox), entry)) return rest
   // On disk, a search from the lane's start would read the rows that have just left it.
   const next = Table.first(rest, { ...laneOf(entry), gt: keyOf(entry) })
-  return Option.isNone(next) ? rest : Table.set(rest, { ...next.value, dueMs: dueMsOf(next.value, now) })
+  if (Option.isNone(next)) return rest
+  // An entry of a log of commands keeps its outcome, whatever an older version has stored.
+  invariant(now.isReplayed || next.value.dueMs === null, "an entry is due although it is not the first of its lane")
+  return Table.set(rest, { ...next.value, dueMs: dueMsOf(next.value, now) })
 }
 
 /** Notes that the handler of an entry has failed or died. */

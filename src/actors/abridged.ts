@@ -5,7 +5,7 @@
  */
 import { maxAnswerBytes } from "../replicated/wire/limits.ts"
 import { fullPageWeight } from "./limits.ts"
-import type { Entry } from "./Outbox.ts"
+import { type Entry, isOfJob } from "./Outbox.ts"
 
 /** The rest of an answer is for its cursor and its frame. */
 const maxBytes = maxAnswerBytes - fullPageWeight
@@ -28,10 +28,11 @@ const cut = (text: string): string => text.slice(0, keptLength)
 const cutJson = (json: string): string => json.length > keptLength ? JSON.stringify(cut(json)) : json
 
 /** The payload of a message or a timer holds the key of its receiver. */
-const cutPayload = ({ id, payload }: Entry): string => {
+const cutPayload = (entry: Entry): string => {
+  const { payload } = entry
   if (payload.length <= keptLength) return payload
   const note = JSON.stringify(noteOn(payload))
-  return id === undefined ? `{"key":${cutJson(JSON.stringify(JSON.parse(payload).key))},"payload":${note}}` : note
+  return isOfJob(entry) ? note : `{"key":${cutJson(JSON.stringify(JSON.parse(payload).key))},"payload":${note}}`
 }
 
 /** The entry itself if it fits. Otherwise a note replaces its payload, and its other long texts are cut. */

@@ -7,6 +7,7 @@
  * @module
  */
 import { Effect, Exit } from "effect"
+import { invariant } from "../internal/invariant.ts"
 import * as Table from "../model/Table.ts"
 import type * as Wire from "../replicated/wire/calls.ts"
 import { type Call, dispatch, type Program, reenter } from "../replicated/ReplicatedService.ts"
@@ -42,7 +43,10 @@ const handle = (type: Type, entry: Outbox.Entry, room: Room, call: Call): Effect
     return provided === undefined ? delivered : Effect.provideContext(delivered, provided)
   })
 
-function* run(type: Type, state: State, { _tag, entry }: Outbox.Variant, now: Now, call: Call): Program<State> {
+/** The entries that a handler of an actor takes. */
+type Handled = Extract<Outbox.Variant, { readonly _tag: "Message" | "Timer" }>
+
+function* run(type: Type, state: State, { _tag, entry }: Handled, now: Now, call: Call): Program<State> {
   const isTimer = _tag === "Timer"
   const given = isTimer ? change(state, (outbox) => Timers.fired(outbox, entry, now)) : state
   const room = new Room(entry.hops + 1, { type: type.contract.name, entry })
@@ -89,6 +93,7 @@ function* forward(type: Type, state: State, entry: Outbox.Entry, channel: Channe
 export function* deliver(type: Type, state: State, entry: Outbox.Entry, call: Call): Program<State> {
   const now = yield* nowOf(call)
   const variant = Outbox.variantOf(entry)
+  invariant(variant._tag !== "FailedMessage" && variant._tag !== "FailedJob", "an entry that is set aside is due")
   const without = () => Table.remove(state.system.outbox, Outbox.keyOf(entry))
   const { partition } = call
   if (!type.isOwned(entry, partition)) {

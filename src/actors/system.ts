@@ -6,7 +6,6 @@
 import type * as RpcGroup from "effect/rpc/RpcGroup"
 import type { ActorKey } from "../model/ActorKey.ts"
 import { contains } from "../model/Partition.ts"
-import { violated } from "../internal/invariant.ts"
 import * as Table from "../model/Table.ts"
 import type { Call, Handlers, WhenFull } from "../replicated/ReplicatedService.ts"
 import * as Letters from "../partitions/letters.ts"
@@ -62,9 +61,11 @@ const retryIfReadable = (
   now: Now,
   asNew: boolean,
 ): Outbox | undefined => {
-  const fault = variantOf(entry)._tag === "FailedMessage" && !now.isReplayed ? faultOf(receivers, entry) : undefined
+  const variant = variantOf(entry)
+  if (variant._tag !== "FailedMessage" || now.isReplayed) return retry(outbox, entry, now, asNew)
+  const fault = faultOf(receivers, entry)
   if (fault === undefined) return retry(outbox, entry, now, asNew)
-  const { error } = entry.fault ?? violated("an entry is set aside without a reason")
+  const { error } = variant.entry.fault
   return Table.set(outbox, withFault(entry, error.includes(fault) ? error : `${error}; at a retry, ${fault}`))
 }
 

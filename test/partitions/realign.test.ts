@@ -71,3 +71,15 @@ it("a very long message arrives whole, no row grows with it, and a repair drops 
   const repaired = Channels.realign(half, [{ ...channel, was: 19, number: 0 }])
   expect([whole, repaired].map(({ letters }) => Table.size(letters))).toEqual([0, 0])
 })
+
+it("a piece that begins like a message is not taken for one", () => {
+  const pieces = ['{"hops":0,"unknown":', '{"a":1}', "}"]
+  const letters = pieces.map((text, at) => ({ ...channel, number: at + 1, text, isLast: at === 2 }))
+  const sender = {
+    ...empty,
+    letters: Table.setMany(empty.letters, letters.slice(1)),
+    sent: Table.set(empty.sent, { ...channel, number: 3 }),
+  }
+  expect(Channels.counters(sender, all, all).sent).toEqual([{ ...channel, number: 3, dropped: 1, broken: 2 }])
+  expect([...Channels.messagesIn(post(sender, "z"))].map(({ procedure }) => procedure)).toEqual(["z"])
+})
