@@ -33,11 +33,10 @@ import type { ServiceInstance, ServiceResult } from "./ServiceInstance.ts"
 import { type KeptAnswer, measure, measureWithin, ownerOf } from "./sessions/Sessions.ts"
 import type { State } from "./stored/State.ts"
 import type { LockSet } from "./transactions/locks.ts"
-import { type Late, Scheduler } from "./transactions/Scheduler.ts"
+import { type Late, type QueuePace, Scheduler } from "./transactions/Scheduler.ts"
 import type { SpeculativeRun } from "./transactions/SpeculativeRun.ts"
 import type { Transactions } from "./transactions/Transactions.ts"
 import type { UncommittedWrites } from "./transactions/UncommittedWrites.ts"
-import type { Waiter } from "./transactions/Waiters.ts"
 import type { ClientWrite, Publication, ServiceWrite, WriteSet } from "./WriteSet.ts"
 
 /**
@@ -96,7 +95,7 @@ export interface Run {
 }
 
 /** Lets a leader choose how much of a batch runs, and which due rows. Without one, all of it does, and the earliest rows. */
-export interface Pace {
+export interface Pace extends QueuePace {
   /** The services in the order in which they handle their due rows. */
   order(services: ReadonlyArray<ServiceInstance>): ReadonlyArray<ServiceInstance>
   /** Whether it has found due rows of a service. They may lie before one that was skipped, where the service does not look. */
@@ -107,18 +106,10 @@ export interface Pace {
   maxRows(service: ServiceInstance): number
   /** Whether the entry at this index may run. If not, the batch ends before it. */
   takes(index: number): boolean
-  /** Whether a call whose locks are free again may run in this batch. If not, it goes back to its node's queue. */
-  resumes(call: Call): boolean
   /** Called right before an outermost handler runs. */
   begin(run: Run): void
   /** Whether a due row whose locks are free again may run in this batch. If not, it waits for its turn. */
   resumesRow(service: ServiceInstance, row: DueRow): boolean
-  /** Called when a waiter leaves the queue for locks without its run. */
-  left(waiter: Waiter): void
-  /** When the job with this name began to wait, if it has left the queue in an earlier batch. */
-  beganMsOf(job: string): number | undefined
-  /** Whether the batch is the turn of a slow row. */
-  isForSlowRow(): boolean
   /** Called when locks were freed. Returns whether any due row has waited for them. */
   freeRows(): boolean
   /** Whether the rows that the last call has made due may run in its own batch. */
@@ -151,10 +142,7 @@ export abstract class Evaluator extends MachineState {
       mayGoOn: (writes, held) => this.mayGoOn(writes, held),
       mayCommit: (writes, held) => this.mayCommit(writes, held),
       call: (call) => this.callOnce(call, this.seed),
-      hasTime: (call) => this.pace?.resumes(call) !== false,
-      left: (waiter) => this.pace?.left(waiter),
-      beganMsOf: (job) => this.pace?.beganMsOf(job),
-      isRowSlow: () => this.pace?.isForSlowRow() === true,
+      pace: () => this.pace,
       runDue: (service) => this.runDue(service, this.seed),
       runRow: (service, row) => this.runRow(service, row),
       runFreedRows: () => this.pace?.freeRows() && this.sweep(),

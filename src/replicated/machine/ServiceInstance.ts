@@ -80,7 +80,7 @@ export class ServiceInstance {
   readonly service: Compiled
   readonly topicFinder: TopicFinder
   /** Only an evaluator starts it. */
-  readonly dueWork: DueWork<Frame<ServiceInstance>>
+  readonly dueWork: DueWork<ServiceInstance>
   /** See `Call.providedSchemas`. */
   readonly providedSchemas: () => ProvidedByKey
   private readonly surroundings: Surroundings
@@ -114,10 +114,7 @@ export class ServiceInstance {
       state: () => this.state,
       stateIn: (frame) => this.stateIn(frame),
       validateAndFreeze: (returned, frame) => this.validateAndFreeze(returned, frame),
-      overrunIn: ({ overrun }) => overrun,
-      mayPassOn: ({ context }) => !context.isReplayed && surroundings.obstacles.met === undefined,
-      lastingObstacleIn: ({ context }) =>
-        !context.isReplayed && surroundings.obstacles.met?.isLasting ? surroundings.obstacles.met : undefined,
+      obstacles: surroundings.obstacles,
       invoke: (where, frame, handle) => {
         this.use()
         return this.invoke(where, frame, (state, call) => handle(state, call))

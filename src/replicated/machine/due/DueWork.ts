@@ -7,38 +7,34 @@ import { Cause, Exit, Result, Schema } from "effect"
 import * as ClusterVersion from "../log/ClusterVersion.ts"
 import { type DueRow, DueRows, Skipped } from "./DueRows.ts"
 import { describeDefect } from "../run/EntryContext.ts"
+import type { Frame } from "../run/Frame.ts"
 import { maxDueRowsPerBatch, maxRunsPerDeadline } from "../limits.ts"
 import { checkOutcome } from "../run/outcome.ts"
 import type { Compiled, OnDefect } from "../service/Procedure.ts"
-import type { Obstacle } from "../Obstacle.ts"
+import type { Obstacles } from "../Obstacle.ts"
 import { Overrun } from "../run/Runnable.ts"
 import type { Body, Call, DueOutcome } from "../service/Service.ts"
 import type { Handled, OnCopy, State } from "../stored/State.ts"
 import { timeOf, type Timestamp } from "../run/Timestamp.ts"
 
-/** The running service. `Frame` stands for the surroundings of one run of a handler. */
-export interface DueService<Frame> {
+/** The running service. */
+export interface DueService<Service> {
   readonly state: () => State
   /** The state that a handler gets. */
-  readonly stateIn: (frame: Frame) => unknown
+  readonly stateIn: (frame: Frame<Service>) => unknown
   /** Accepts the state that a handler has returned. Throws if it cannot be stored. */
-  readonly validateAndFreeze: (returned: unknown, frame: Frame) => unknown
-  /** The defect that has ended an earlier try of this run, if it must not be tried again. */
-  readonly overrunIn: (frame: Frame) => Overrun | undefined
-  /** Whether a run's defect may be given to `onStop`. Not if it has met an obstacle, or must keep its outcome in every version. */
-  readonly mayPassOn: (frame: Frame) => boolean
-  /** The lasting obstacle that a run has met. A replayed run reports none, since it must keep its outcome. */
-  readonly lastingObstacleIn: (frame: Frame) => Obstacle | undefined
+  readonly validateAndFreeze: (returned: unknown, frame: Frame<Service>) => unknown
+  readonly obstacles: Obstacles
   readonly invoke: <A>(
     where: string,
-    frame: Frame,
+    frame: Frame<Service>,
     handle: (state: unknown, call: Call) => Body<A>,
   ) => Handled<A, never>
   /**
    * Takes a state that is already frozen. Throws, and changes nothing, if a change does not match its Schema. Returns
    * false, and changes nothing, if a lock is in the way: then `resume` follows.
    */
-  readonly commit: (state: unknown, changes: ReadonlyArray<unknown>, frame: Frame) => boolean
+  readonly commit: (state: unknown, changes: ReadonlyArray<unknown>, frame: Frame<Service>) => boolean
   readonly onDefect: OnDefect
   readonly onCopy: OnCopy
 }
@@ -67,7 +63,7 @@ const stillDueProblem = "it left its row due at the same time; remove the row, o
 const inLog = (ms: number): number | null => ms < Infinity ? Math.max(ms, -Number.MAX_VALUE) : null
 
 /** Prepares a run of the handler in this place, for this row or for a deadline. */
-export type NextFrame<Frame> = (where: string, row: DueRow | undefined) => Frame
+export type NextFrame<Service> = (where: string, row: DueRow | undefined) => Frame<Service>
 
 const attempt = <A>(use: () => A): Exit.Exit<A> => {
   try {
@@ -106,7 +102,7 @@ export class RowDefect extends Error {
 }
 
 /** Knows when a service is next due, and runs it then. */
-export class DueWork<Frame> {
+export class DueWork<Service> {
   /** How many due rows the latest batch has handled. */
   handledRows = 0
   /** Whether nothing was due at the last look, and no change since can have made anything due. Whoever looks sets it. */
@@ -121,9 +117,9 @@ export class DueWork<Frame> {
   /** Whether the handlers of rows have taken over the work of the deadlines. */
   private readonly isReplaced: boolean
   private readonly service: Compiled
-  private readonly instance: DueService<Frame>
+  private readonly instance: DueService<Service>
 
-  constructor(service: Compiled, instance: DueService<Frame>) {
+  constructor(service: Compiled, instance: DueService<Service>) {
     this.service = service
     this.instance = instance
     this.isReplaced = service.deadlines?.ofState?.isReplaced === true && service.deadlines.ofRows.length > 0
@@ -197,7 +193,7 @@ export class DueWork<Frame> {
   /** Runs all overdue deadlines, and handles as many due rows as the batch may. By default those are the earliest. */
   runOverdue(
     timestamp: Timestamp,
-    next: NextFrame<Frame>,
+    next: NextFrame<Service>,
     nextRow?: () => DueRow | undefined,
     maxRows: number = maxDueRowsPerBatch,
   ): void {
@@ -236,7 +232,7 @@ export class DueWork<Frame> {
   }
 
   /** After a defect no deadline is due until the state changes; otherwise the defect would repeat. */
-  private runDeadlines(nowMs: number, next: NextFrame<Frame>): void {
+  private runDeadlines(nowMs: number, next: NextFrame<Service>): void {
     const deadlines = this.service.deadlines?.ofState
     if (deadlines === undefined || !this.runsDeadlines) return
     const where = `${this.service.name}, what is due`
@@ -250,8 +246,7 @@ export class DueWork<Frame> {
         const frame = next(where, undefined)
         // Other services have just done their due work. In a cycle, that may have moved the deadline.
         if ((this.deadline ?? Infinity) > nowMs) break
-        const overrun = this.instance.overrunIn(frame)
-        if (overrun !== undefined) throw overrun
+        if (frame.overrun !== undefined) throw frame.overrun
         const given = this.instance.stateIn(frame)
         const [returned, changes = []] = this.handle(where, frame, (value, call) => deadlines.onDue(value, call))
         if (returned === given) throw new Error(unchangedProblem)
@@ -266,14 +261,16 @@ export class DueWork<Frame> {
   }
 
   /** `refusal` says why its last run could not take effect. Then `onStop` runs, and not the handler. */
-  private runRow(row: DueRow, timestamp: Timestamp, next: NextFrame<Frame>, refusal?: Overrun): void {
+  private runRow(row: DueRow, timestamp: Timestamp, next: NextFrame<Service>, refusal?: Overrun): void {
     const where = `${this.service.name}.${row.table.name}`
     const before = this.instance.state()
     const frame = next(where, row)
     // Other services have just done their due work. In a cycle, that may have changed or removed the row.
     if (this.instance.state() !== before) return
-    const overrun = refusal ?? this.instance.overrunIn(frame)
+    const overrun = refusal ?? frame.overrun
     const hasOnStop = row.table.turns?.onStop !== undefined
+    // A replayed run must keep its outcome in every version, so its faults never go to `onStop`.
+    const mayPassOn = overrun === undefined && hasOnStop && !frame.context.isReplayed
     try {
       if (overrun !== undefined && (overrun.isUnhandled || !hasOnStop)) throw overrun
       const stopped = overrun && this.rows.callOf(row)
@@ -281,7 +278,7 @@ export class DueWork<Frame> {
       const given = this.instance.stateIn(frame)
       const outcome = this.handle(where, frame, (value, call) => row.handle(value, call, overrun))
       const stored = Result.try(() => this.store(row, given, outcome, timestamp, frame))
-      if (Result.isFailure(stored) && overrun === undefined && hasOnStop && this.instance.mayPassOn(frame)) {
+      if (Result.isFailure(stored) && mayPassOn && this.instance.obstacles.met === undefined) {
         const { failure: cause } = stored
         return this.runRow(row, timestamp, next, new Overrun(describeDefect(cause), false, { cause }))
       }
@@ -291,9 +288,8 @@ export class DueWork<Frame> {
       }
     } catch (defect) {
       // If this version cannot serve a message's receiver, `onStop` lists the message with that reason.
-      const obstacle = overrun === undefined && hasOnStop && row.table.isBuiltIn &&
-        this.instance.lastingObstacleIn(frame)
-      if (obstacle) return this.runRow(row, timestamp, next, new Overrun(obstacle.why, false))
+      const obstacle = mayPassOn && row.table.isBuiltIn ? this.instance.obstacles.met : undefined
+      if (obstacle?.isLasting === true) return this.runRow(row, timestamp, next, new Overrun(obstacle.why, false))
       this.rows.skip(row, timestamp.nowMs)
       this.instance.onDefect(where, new RowDefect(this.service.name, row, defect))
     }
@@ -305,7 +301,7 @@ export class DueWork<Frame> {
     given: unknown,
     [returned, changes = []]: DueOutcome<unknown, unknown>,
     timestamp: Timestamp,
-    frame: Frame,
+    frame: Frame<Service>,
   ): boolean {
     const frozen = this.instance.validateAndFreeze(returned, frame)
     if (row.isLeftIn(frozen, given, timestamp)) throw new Error(stillDueProblem)
@@ -315,7 +311,7 @@ export class DueWork<Frame> {
   /** Throws if the handler dies. */
   private handle(
     where: string,
-    frame: Frame,
+    frame: Frame<Service>,
     handle: (state: unknown, call: Call) => Body<DueOutcome<unknown, unknown>>,
   ): DueOutcome<unknown, unknown> {
     const { exit } = this.instance.invoke(where, frame, handle)

@@ -21,6 +21,18 @@ import type { UncommittedWrites } from "./UncommittedWrites.ts"
 import { type Job, nameOfJob, Waiter } from "./Waiters.ts"
 import { findRow, maxWaitingRows, nameOfRow } from "./waitingRows.ts"
 
+/** A leader's say in the queue for locks. */
+export interface QueuePace {
+  /** Whether a call whose locks are free again may run in this batch. If not, it goes back to its node's queue. */
+  resumes(call: Call): boolean
+  /** Called when a waiter leaves the queue for locks without its run. */
+  left(waiter: Waiter): void
+  /** When the job with this name began to wait, if it has left the queue in an earlier batch. */
+  beganMsOf(job: string): number | undefined
+  /** Whether the batch is the turn of a slow row. */
+  isForSlowRow(): boolean
+}
+
 /** The state machine, as the scheduler sees it. */
 export interface Runner {
   readonly timestamp: Timestamp
@@ -33,13 +45,7 @@ export interface Runner {
   readonly mayCommit: (writes: UncommittedWrites, held: LockSet) => boolean
   /** Applies a call again, within its session. */
   readonly call: (call: Call) => Answer
-  /** Whether the batch has time for that. */
-  readonly hasTime: (call: Call) => boolean
-  /** A waiter has left the queue without its run. If its call is sent again, a leader may remember when it began to wait. */
-  readonly left: (waiter: Waiter) => void
-  readonly beganMsOf: (job: string) => number | undefined
-  /** Whether the due row that is running is slow. */
-  readonly isRowSlow: () => boolean
+  readonly pace: () => QueuePace | undefined
   readonly runDue: (service: ServiceInstance) => void
   /** Runs one due row, if the batch has time. */
   readonly runRow: (service: ServiceInstance, row: DueRow) => void
@@ -99,7 +105,7 @@ export class Scheduler {
         uncommitted.values().every((writes) => runner.mayCommit(writes, lockSet)),
       dismiss: (waiter) => {
         const { job, name } = waiter
-        runner.left(waiter)
+        runner.pace()?.left(waiter)
         const isOfTransaction = job._tag === "Call" && job.transaction !== undefined
         this.late.push([name, isOfTransaction ? aborted(abortedInQueue) : waiting])
       },
@@ -178,8 +184,8 @@ export class Scheduler {
     if (job._tag === "Read") return void this.late.push([name, done])
     this.woken = waiter
     if (job._tag === "Call") {
-      const answer = this.runner.hasTime(job) ? this.runner.call(job) : deferred
-      if (answer === deferred) this.runner.left(waiter)
+      const answer = this.runner.pace()?.resumes(job) !== false ? this.runner.call(job) : deferred
+      if (answer === deferred) this.runner.pace()?.left(waiter)
       if (answer !== waiting) this.late.push([name, answer])
     } else this.resumeDueWork(job.name)
     this.woken = undefined
@@ -202,7 +208,7 @@ export class Scheduler {
     const { marks } = this.contested(lockSet)
     const isOfRow = ({ job }: Waiter) => job._tag === "Due" && this.runner.instanceOf(job.name) === undefined
     const others = this.transactions.waiters.all.filter(isOfRow)
-    const isSlow = this.runner.isRowSlow()
+    const isSlow = this.runner.pace()?.isForSlowRow() === true
     if (others.length >= maxWaitingRows[isSlow ? "slow" : "quick"]) return
     if (!isSlow && others.some((other) => marks.isSubsetOf(other.lockSet.marks))) return
     const name = nameOfRow(service, row)
@@ -283,7 +289,7 @@ export class Scheduler {
   private rankOf(job: Job, lockSet: LockSet, earlier: Waiter | undefined): Rank {
     const { dateMs, nowMs } = this.runner.timestamp
     const youngest = this.transactions.held.conflictsOf(lockSet).at(-1)
-    const ownMs = earlier?.rank.beganMs ?? this.runner.beganMsOf(nameOfJob(job)) ?? dateMs ?? nowMs
+    const ownMs = earlier?.rank.beganMs ?? this.runner.pace()?.beganMsOf(nameOfJob(job)) ?? dateMs ?? nowMs
     const beganMs = Math.max(ownMs, (youngest?.rank.beganMs ?? -Infinity) + 1)
     return { beganMs: Math.min(beganMs, Number.MAX_SAFE_INTEGER), name: nameOfJob(job) }
   }
