@@ -35,7 +35,7 @@ type Found = { readonly name: string } | "unsure" | undefined
 
 /** The one of these callers that is the same. */
 const among = (callers: ReturnType<IdempotencyCache["callersOf"]>, now: Form.OwnCaller): Found | "too many" => {
-  const near = Iterator.from(callers).take(maxComparedCallers + 1).toArray()
+  const near = callers.take(maxComparedCallers + 1).toArray()
   if (near.length > maxComparedCallers) return "too many"
   const verdicts = near.map(({ caller, name }) => ({ name, verdict: Form.compare(caller, now) }))
   const [first, second] = verdicts.filter(({ verdict }) => verdict !== "other")
@@ -43,11 +43,16 @@ const among = (callers: ReturnType<IdempotencyCache["callersOf"]>, now: Form.Own
   return first.verdict === "same" && second === undefined ? first : "unsure"
 }
 
+/** The earlier callers with the same key and one other form. */
+interface Earlier {
+  readonly form: Form.Form
+  /** Those whose places begin with `start`. */
+  readonly callers: (start?: string) => ReturnType<IdempotencyCache["callersOf"]>
+}
+
 /** Looks among the answers that have another form. */
-const underForm = (machine: Machine, shared: string, text: string, now: Form.OwnCaller): Found => {
-  const form = Form.parse(text)
-  const lookAs = (caller: Form.OwnCaller) =>
-    among(machine.idempotencyCache.callersOf(shared, text, Form.startOf(caller, form), machine.nowMs), now)
+const underForm = ({ callers, form }: Earlier, now: Form.OwnCaller): Found => {
+  const lookAs = (caller: Form.OwnCaller) => among(callers(Form.startOf(caller, form)), now)
   const found = lookAs(now)
   if (found === "too many") return "unsure"
   if (found !== undefined || now.form.id === undefined) return found
@@ -57,27 +62,19 @@ const underForm = (machine: Machine, shared: string, text: string, now: Form.Own
 }
 
 /** If a deploy has put a plain value into a struct, or changed a part that counts as a whole, only the values are a guide. */
-const byValues = (
-  { idempotencyCache, nowMs }: Machine,
-  shared: string,
-  text: string,
-  now: Form.OwnCaller,
-): Found => {
-  const form = Form.parse(text)
+const byValues = ({ callers, form }: Earlier, now: Form.OwnCaller): Found => {
   const haveIds = form.id !== undefined && now.form.id !== undefined
   if (!differInKind(form.all, now.form.all) && (haveIds || form.unshaped === now.form.unshaped)) return undefined
-  const all = Iterator.from(idempotencyCache.callersOf(shared, text, "", nowMs))
-  return all.some(({ caller }, at) => at === maxComparedCallers || Form.areNested(caller, now)) ? "unsure" : undefined
+  const mayBeSame = callers().some(({ caller }, at) => at === maxComparedCallers || Form.areNested(caller, now))
+  return mayBeSame ? "unsure" : undefined
 }
 
 /** If a deploy has renamed or moved the `callerId`, only its value is a guide. The other fields may change with each call. */
-const byMovedId = ({ idempotencyCache, nowMs }: Machine, shared: string, text: string, now: Form.OwnCaller): Found => {
-  const { id } = Form.parse(text)
+const byMovedId = ({ callers, form: { id } }: Earlier, now: Form.OwnCaller): Found => {
   if (id === undefined || now.form.id === undefined || JSON.stringify(id) === JSON.stringify(now.form.id)) {
     return undefined
   }
-  const all = Iterator.from(idempotencyCache.callersOf(shared, text, "", nowMs)).take(maxComparedCallers + 1)
-  const mayBeSame = all.some(({ caller }, at) => {
+  const mayBeSame = callers().take(maxComparedCallers + 1).some(({ caller }, at) => {
     const ids = Form.movedIdsOf(caller, now)
     return ids !== undefined && (at === maxComparedCallers || Form.areNested(...ids))
   })
@@ -85,14 +82,9 @@ const byMovedId = ({ idempotencyCache, nowMs }: Machine, shared: string, text: s
 }
 
 /** If a deploy has changed the fields within a string, any earlier caller with this key may be the same. */
-const withinString = (
-  { idempotencyCache, nowMs }: Machine,
-  shared: string,
-  text: string,
-  now: Form.OwnCaller,
-): Found => {
-  if (now.form.id !== undefined || Form.parse(text).hidden === now.form.hidden) return undefined
-  const [earlier] = idempotencyCache.callersOf(shared, text, "", nowMs)
+const withinString = ({ callers, form }: Earlier, now: Form.OwnCaller): Found => {
+  if (now.form.id !== undefined || form.hidden === now.form.hidden) return undefined
+  const [earlier] = callers()
   return earlier === undefined ? undefined : "unsure"
 }
 
@@ -112,10 +104,11 @@ const findEarlier = (machine: Machine, call: Call, key: Key, at: number): Found 
   const { form, shared, values } = key.caller
   const now = { values, form: Form.parse(form) }
   for (const other of idempotencyCache.formsOf(shared)) {
-    const found = other === form
-      ? undefined
-      : underForm(machine, shared, other, now) ?? byValues(machine, shared, other, now) ??
-        byMovedId(machine, shared, other, now) ?? withinString(machine, shared, other, now)
+    if (other === form) continue
+    const callers = (start = "") => idempotencyCache.callersOf(shared, other, start, nowMs)
+    const earlier = { form: Form.parse(other), callers }
+    const found = underForm(earlier, now) ?? byValues(earlier, now) ?? byMovedId(earlier, now) ??
+      withinString(earlier, now)
     if (found !== undefined) return found
   }
   return amongUnknown(machine, call, at, now)

@@ -27,7 +27,7 @@ import type { SpeculativeRun } from "../transactions/SpeculativeRun.ts"
 import { refuseLaterRules, UnsupportedEntry } from "../log/UnsupportedEntry.ts"
 import type { ServiceWrite } from "../WriteSet.ts"
 import { ServiceDigests } from "./Digest.ts"
-import { cureOfOldRow, type Stop, UniqueIndexes } from "./UniqueIndexes.ts"
+import { cureOfOldRow, UniqueIndexes } from "./UniqueIndexes.ts"
 
 /** A state within a snapshot. */
 interface StateImage {
@@ -62,9 +62,10 @@ export class DecodedState extends State {
     throw new Error(`the state of service "${name}" neither matches its Schema nor is plain data`)
   }
 
-  /** Reads the state of a snapshot, or takes the initial one. Throws if it does not match the service's Schema. */
+  /** Reads the state of a snapshot, or takes the initial one. Throws if this version of the service cannot use it. */
   static *restoring(service: Compiled, image: StateImage | undefined): Work<DecodedState> {
     if (image === undefined) return new DecodedState(service, service.thaw(service.initial))
+    refuseMigrations(service)
     if (image.raw !== undefined) return new DecodedState(service, StructuredText.fromText(image.raw))
     const decoded = yield* service.commands.reader.decode(image.state)
     if (Exit.isSuccess(decoded)) return new DecodedState(service, decoded.value)
@@ -155,17 +156,13 @@ export const decodedStateOf = ({ service, state }: ServiceInstance): DecodedStat
 }
 
 /** Old commands and snapshots do not say which form their data has. So a version with migrations must not touch them. */
-export const refuseMigrations = ({ migrations, name }: Compiled): void => {
+const refuseMigrations = ({ migrations, name }: Compiled): void => {
   if (migrations.names.length === 0) return
   throw new UnsupportedEntry({
     problem: `service "${name}" has migrations, and its data is from an older version of Synod`,
     cure:
       "upgrade Synod on all nodes with the service as it was, and deploy the migrations afterwards (docs/upgrading.md)",
   })
-}
-
-const stopAt = (stop: Stop | undefined): void => {
-  if (stop !== undefined) throw new UnsupportedEntry(stop)
 }
 
 /** Evaluates commands. It never resets `hasRun`: until a service has run, a node that lacks it loses nothing. */
@@ -194,7 +191,8 @@ export class CommandEvaluator extends Evaluator {
   override evaluate(batch: Batch): Evaluation {
     refuseLaterRules(batch.rules ?? ClusterVersion.first, "a batch")
     const evaluation = asInCommands(() => super.evaluate(batch))
-    stopAt(this.unique.conflict)
+    const { conflict } = this.unique
+    if (conflict !== undefined) throw conflict
     for (const { hasRun, service } of this.active.services) if (hasRun) refuseMigrations(service)
     return evaluation
   }
@@ -279,7 +277,8 @@ export class CommandEvaluator extends Evaluator {
   }
 
   protected override execute(entry: Call, seed: number, speculation?: SpeculativeRun): KeptAnswer | Answer {
-    if (this.services.has(entry.service)) stopAt(this.unique.lackOf(entry.service))
+    const lack = this.services.has(entry.service) ? this.unique.lackOf(entry.service) : undefined
+    if (lack !== undefined) throw lack
     return super.execute(entry, seed, speculation)
   }
 

@@ -23,13 +23,7 @@ import { finish, type Work } from "../snapshot/Work.ts"
 import type { Source, StateMachine } from "../StateMachine.ts"
 import type { Data } from "../stored/StoredState.ts"
 import { UncommittedWrites } from "../transactions/UncommittedWrites.ts"
-import {
-  CommandEvaluator,
-  DecodedState,
-  decodedStateOf,
-  refuseMigrations,
-  type ServiceImage,
-} from "./CommandEvaluator.ts"
+import { CommandEvaluator, DecodedState, decodedStateOf, type ServiceImage } from "./CommandEvaluator.ts"
 import { isOutdated, placed } from "./concurrent.ts"
 import { converting } from "./conversion.ts"
 
@@ -63,7 +57,6 @@ export class CommandMachine implements Source {
     const records: Array<ServiceRecord> = []
     for (const [name, instance] of installed.services) {
       const own = image.services.find((one) => one.name === name)
-      if (own !== undefined) refuseMigrations(instance.service)
       states.set(instance, yield* DecodedState.restoring(instance.service, own))
       checkUncommitted(image, instance.service)
       records.push(new ServiceRecord(name, new ChangeHistory(instance.topicFinder, own?.changes)))

@@ -11,6 +11,7 @@ import { Array as Arr, type Schema, type SchemaAST } from "effect"
 import { definitionOf, type DuplicateKey, type IndexDefinition } from "../../../model/table/Definition.ts"
 import type { Head, IndexName } from "../Batch.ts"
 import * as ClusterVersion from "../log/ClusterVersion.ts"
+import { UnsupportedEntry } from "../log/UnsupportedEntry.ts"
 import { reachableFrom } from "../service/schemaParts.ts"
 
 /** The unique indexes of all tables in a state, also of tables within rows. */
@@ -32,12 +33,6 @@ interface Owned {
 }
 
 const areSame = Arr.makeEquivalence<IndexName>((a, b) => a[0] === b[0] && a[1] === b[1])
-
-/** Why a replica must stop, and how to get it running again. */
-export interface Stop {
-  readonly problem: string
-  readonly cure: string
-}
 
 const seeManual = "(docs/byzantine.md#changing-a-service)"
 
@@ -93,23 +88,23 @@ export class UniqueIndexes {
   }
 
   /** Says which index has refused a row in this batch that the proposer accepted, if any. */
-  get conflict(): Stop | undefined {
+  get conflict(): UnsupportedEntry | undefined {
     const found = this.watched.find(({ before, index }) => index.refusal !== before)
-    return found && {
+    return found && new UnsupportedEntry({
       problem:
         `the unique index "${found.index.name}" of service "${found.service}" refuses a row of an entry that was ` +
         `written without that index: another row has the key ${JSON.stringify(found.index.refusal?.key)}`,
       cure: cureOfOldRow,
-    }
+    })
   }
 
   /** Why this replica cannot tell whether the proposer refused a call to a service; `undefined` if it can. */
-  lackOf(name: string): Stop | undefined {
+  lackOf(name: string): UnsupportedEntry | undefined {
     const found = this.lacking.find(([service]) => service === name)
-    return found && {
+    return found && new UnsupportedEntry({
       problem: `an entry calls service "${name}" with the unique index "${found[1]}", which this node lacks`,
       cure:
         `start this node with a version that has the index. To drop an index, let it leave new rows out ${seeManual}`,
-    }
+    })
   }
 }

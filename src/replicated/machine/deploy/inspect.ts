@@ -6,7 +6,6 @@
  */
 import { Result } from "effect"
 import { counted } from "../../../internal/counted.ts"
-import { Sha256 } from "../../../internal/hashes.ts"
 import { NotStorable } from "../../../model/storable/freeze.ts"
 import { partAt } from "../../../model/storable/Storable.ts"
 import { collision, isNote } from "../../../model/table/Definition.ts"
@@ -19,6 +18,7 @@ import { costOfRow, type Work } from "../snapshot/Work.ts"
 import { diff } from "../stored/Patch.ts"
 import type { StoredState } from "../stored/StoredState.ts"
 import { bytesOfRow, Meter } from "./room.ts"
+import { digestOf } from "../sessions/IdempotencyCache.ts"
 
 /** A row that must be converted counts as so many rows, since that runs the user's code. */
 const costOfConverting = 8
@@ -126,12 +126,7 @@ function* inspectInner(tables: ReadonlyArray<InnerTable>, context: Context): Wor
 }
 
 /** Long keys would take as much memory as the table itself. */
-const shortened = (text: string): string => {
-  if (text.length <= 128) return text
-  const hash = new Sha256()
-  hash.add(text)
-  return hash.hex()
-}
+const shortened = (text: string): string => text.length <= 128 ? text : digestOf(text)
 
 /** Looks for collisions only in the indexes that pass a test. It keeps all keys of those in memory. */
 function* inspectRows(

@@ -9,7 +9,7 @@ import { Row, Rows, type Stored } from "../../../model/table/Rows.ts"
 import * as Keys from "../rows/keys.ts"
 import { type BeginSlice, type IsOver, untimed, type Watchdog } from "../run/slice.ts"
 import { compareTables, type Move, tablesWithin } from "../stored/moves.ts"
-import { isFlat } from "../stored/Stored.ts"
+import { estimateSum, isFlat } from "../stored/Stored.ts"
 
 /** What the tightest node has: memory for data, and the disk space that is left until it is full. */
 export interface Room {
@@ -54,14 +54,8 @@ const [overheadOnDisk, overheadInHeap] = [30, 128]
 const utf8 = new TextEncoder()
 
 /** The size of a table's rows, by a sample. */
-const bytesOfTable = ({ contents, size }: Rows, overhead: number): number => {
-  let [bytes, count] = [0, 0]
-  contents.sample(32, (key, row) => {
-    if (row !== undefined) bytes += bytesOfRow(key, row) + overhead
-    count++
-  })
-  return count === 0 ? 0 : Math.round(size * bytes / count)
-}
+const bytesOfTable = (rows: Rows, overhead: number): number =>
+  Math.round(estimateSum(rows, (row, key) => bytesOfRow(key, row) + overhead))
 
 /** The size of a value, by samples of its tables. */
 export const bytesOf = (stored: Stored): number =>

@@ -18,7 +18,7 @@ import { maxInnerRows } from "../limits.ts"
 import type { ServiceRecord } from "../ServiceRecord.ts"
 import { costOfRow, type Work } from "../snapshot/Work.ts"
 import { tablesWithin } from "../stored/moves.ts"
-import { digestOf, isFields, isFlat, rowsWithin, withPart } from "../stored/Stored.ts"
+import { digestOf, estimateSum, isFields, isFlat, rowsWithin, withPart } from "../stored/Stored.ts"
 import { Base, encode, type Progress, RowCache } from "./Base.ts"
 import * as Keys from "./keys.ts"
 import { OnStore } from "./OnStore.ts"
@@ -137,15 +137,11 @@ const lengthOfRow = (row: Row): number => {
 }
 
 /** The length that a table would have in a store, by a sample. */
-const lengthOf = ({ contents, size }: Rows): number => {
-  let [length, count] = [0, 0]
-  contents.sample(32, (_, row) => {
-    const mayMove = row !== undefined && rowsWithin(row.stored) <= maxInnerRows
-    if (mayMove) length += Math.max(lengthOfRow(row) + overhead, minLength)
-    count++
-  })
-  return count === 0 ? 0 : size * length / count
-}
+const lengthOf = (rows: Rows): number =>
+  estimateSum(
+    rows,
+    (row) => rowsWithin(row.stored) <= maxInnerRows ? Math.max(lengthOfRow(row) + overhead, minLength) : 0,
+  )
 
 /** What a row takes in the heap besides its text, roughly. */
 const overhead = 128

@@ -240,8 +240,15 @@ export class Sessions {
 
   /** Notes that a session is used, and no longer needs the answers below `settled`. */
   use(id: string, nowMs: number, settled: number): void {
-    const session = this.used(id, nowMs)
-    if (session !== undefined && settled > session.settled) this.settle(session, settled)
+    const session = this.open.get(id)
+    if (session === undefined) return
+    if (session.usedMs !== nowMs) {
+      session.usedMs = nowMs
+      this.open.delete(id)
+      this.open.set(id, session)
+      if (session.guest !== undefined) this.guests.use(session.guest, id)
+    }
+    if (settled > session.settled) this.settle(session, settled)
   }
 
   /**
@@ -340,18 +347,6 @@ export class Sessions {
         answers: Array.from(answers.values(), ({ exit, owner, request }) => imageOf(request, exit, owner)),
       }),
     )
-  }
-
-  private used(id: string, nowMs: number): Session | undefined {
-    const session = this.open.get(id)
-    if (session === undefined) return
-    if (session.usedMs !== nowMs) {
-      session.usedMs = nowMs
-      this.open.delete(id)
-      this.open.set(id, session)
-      if (session.guest !== undefined) this.guests.use(session.guest, id)
-    }
-    return session
   }
 
   /** Costs as much as it drops, or at most as much as is kept: a client may claim to have settled any number. */

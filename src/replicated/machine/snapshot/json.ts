@@ -8,6 +8,8 @@ import { cut } from "../../../internal/cut.ts"
 import { knobs } from "../../../internal/knobs.ts"
 import { isArray } from "../../../model/Json.ts"
 import * as JsonLength from "../../../model/JsonLength.ts"
+import { isObject } from "../../../model/storable/freeze.ts"
+import { setField } from "../stored/Stored.ts"
 import type { Work } from "./Work.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -159,10 +161,7 @@ class Reader {
       this.skip()
       const name = String(yield* this.value())
       this.skip()
-      const value = yield* this.value()
-      // An assignment to `__proto__` would set the prototype.
-      if (name !== "__proto__") object[name] = value
-      else Object.defineProperty(object, name, { value, configurable: true, enumerable: true, writable: true })
+      setField(object, name, yield* this.value())
     } while (this.isListGoingOn())
     return object
   }
@@ -231,13 +230,12 @@ export class LazyJson {
  * `Infinity` it looks at every item, and so finds all lazy values.
  */
 export function* piecesOf(json: unknown, depth: number = levels): Generator<string> {
-  if (typeof json !== "object" || json === null) yield JSON.stringify(json ?? null)
-  else if (json instanceof LazyJson) yield* json.pieces()
+  if (json instanceof LazyJson) yield* json.pieces()
   else if (Array.isArray(json) && json.length > knobs.itemsAtOnce && depth < Infinity) {
     yield* listed("[", chunksOf(json), "]")
-  } else if (depth === 0) yield JSON.stringify(json)
-  else if (Array.isArray(json)) yield* listed("[", json.map((item) => piecesOf(item, depth - 1)), "]")
-  else yield* listed("{", membersOf(json, depth - 1), "}")
+  } else if (depth > 0 && Array.isArray(json)) yield* listed("[", json.map((item) => piecesOf(item, depth - 1)), "]")
+  else if (depth > 0 && isObject(json)) yield* listed("{", membersOf(json, (value) => piecesOf(value, depth - 1)), "}")
+  else yield JSON.stringify(json ?? null)
 }
 
 /**
@@ -249,7 +247,7 @@ export function* stepsOf(json: Schema.Json, length: number): Generator<string> {
   if (isLong && typeof json === "string") yield* stepsOfText(json, length)
   else if (!isLong || typeof json !== "object" || json === null) yield JSON.stringify(json)
   else if (isArray(json)) yield* listed("[", runsOf(json, length), "]")
-  else yield* listed("{", fieldsOf(json, length), "}")
+  else yield* listed("{", membersOf(json, (value) => stepsOf(value, length)), "}")
 }
 
 function* stepsOfText(text: string, length: number): Generator<string> {
@@ -266,10 +264,14 @@ function* runsOf(items: ReadonlyArray<Schema.Json>, length: number): Generator<I
   }
 }
 
-function* fieldsOf(object: Schema.JsonObject, length: number): Generator<Iterable<string>> {
+function* membersOf<A>(
+  object: { readonly [name: string]: A | undefined },
+  write: (value: A) => Iterable<string>,
+): Generator<Iterable<string>> {
   for (const name of Object.keys(object)) {
     const value = object[name]
-    if (value !== undefined) yield Iterable.appendAll([`${JSON.stringify(name)}:`], stepsOf(value, length))
+    // JSON omits undefined properties.
+    if (value !== undefined) yield Iterable.appendAll([`${JSON.stringify(name)}:`], write(value))
   }
 }
 
@@ -292,13 +294,3 @@ function* chunksOf(items: ReadonlyArray<unknown>): Generator<Iterable<string>> {
 
 /** The JSON of an array without its brackets. */
 export const itemsOf = (items: ReadonlyArray<unknown>): string => JSON.stringify(items).slice(1, -1)
-
-function* membersOf(object: object, depth: number): Generator<Iterable<string>> {
-  // JSON omits undefined properties.
-  for (const [name, value] of Object.entries(object)) if (value !== undefined) yield memberOf(name, value, depth)
-}
-
-function* memberOf(name: string, value: unknown, depth: number): Generator<string> {
-  yield `${JSON.stringify(name)}:`
-  yield* piecesOf(value, depth)
-}

@@ -8,7 +8,7 @@ import type { Schema } from "effect"
 import { violated } from "../../../internal/invariant.ts"
 import { isObject } from "../../../model/storable/freeze.ts"
 import { partAt } from "../../../model/storable/Storable.ts"
-import { textOf } from "../../../model/table/Key.ts"
+import { type Key, textOf } from "../../../model/table/Key.ts"
 import { type Row, Rows, type Stored, type StoredFields } from "../../../model/table/Rows.ts"
 import * as Differences from "./differences.ts"
 
@@ -61,6 +61,17 @@ export const rowsWithin = (stored: Stored): number => {
   if (stored instanceof Rows) return stored.size
   if (typeof stored !== "object" || stored === null || isFlat(stored)) return 0
   return Object.values<Stored>(stored).reduce((sum: number, part) => sum + rowsWithin(part), 0)
+}
+
+/** The sum of a measure over all rows, by a sample. */
+export const estimateSum = ({ contents, size }: Rows, measure: (row: Row, key: Key) => number): number => {
+  let sum = 0
+  let count = 0
+  contents.sample(32, (key, row) => {
+    if (row !== undefined) sum += measure(row, key)
+    count++
+  })
+  return count === 0 ? 0 : size * sum / count
 }
 
 /** The JSON that the Schema of a value would give. O(n). */
