@@ -246,6 +246,7 @@ export class Turn implements Running {
           `${other}); use ${to.name}.send, or give both the same partitionKey`,
       )
     }
+    this.info.waitUntilPlaced?.(to.name)
     const drift = this.info.partition && (this.info.whyUnplaced?.(to.name) ?? this.address.drift() ?? to.drift())
     if (drift !== undefined) throw new Error(`${nameOf(this.address)} cannot call ${nameOf(to)} directly: ${drift}`)
     let depth = 1

@@ -33,9 +33,9 @@ export const Partitions = ReplicatedService.contract(reportEnvelope.service, {
     Rpc.make("Report", { success: Wire.Report }).annotate(ReadOnly, true).annotate(ForOperators, false),
     // Exchanges directories. The target of a split begins to serve when it finds itself in one.
     Rpc.make("Learn", { payload: { directory: Directory }, success: Directory }),
-    // Takes the samples of new types of actors.
+    // Takes the samples of new types of actors. The first partition also gets those of the others.
     Rpc.make("Register", { payload: { samples: Samples } }),
-    // A type without rows takes another partition key. It serves once the leader has read the samples of all others, and confirms.
+    // A type without rows takes another partition key. A tentative key serves once the leader has asked the others, and confirms.
     Rpc.make("Replace", { payload: { sample: Samples.value } }),
     Rpc.make("Samples", { success: Samples }).annotate(ReadOnly, true),
     Rpc.make("Confirm", { payload: { service: Schema.String, fingerprint: Schema.String } }),

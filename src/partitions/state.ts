@@ -19,7 +19,7 @@ export const Samples = Schema.Array(
     accepted: Schema.optional(Schema.Array(Schema.String)),
     /** A digest of the rows of other partitions that an operator has left here. */
     strays: Schema.optional(Schema.Int),
-    /** Set if it has replaced another key, and the other partitions have yet to be found to agree. */
+    /** Set until the other partitions have been found to agree. Its type does not serve meanwhile. */
     isTentative: Schema.optional(Schema.Boolean),
   }),
 )

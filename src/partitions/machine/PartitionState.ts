@@ -39,8 +39,8 @@ const waitOf = (service: Compiled, samples: Samples): Obstacle | undefined => {
 }
 
 const unconfirmed = ({ name }: Compiled): string =>
-  `this version gives "${name}" another partitionKey. This partition has none of those actors, and serves them once all others ` +
-  "have the same key. If one of them has such actors, go back to the earlier partitionKey"
+  `this partition serves "${name}" once the others agree on its partitionKey. A new type needs partition 0 to be up. Another key ` +
+  "needs all partitions to run this version, and no split under way. If one has such actors already, go back to the earlier partitionKey"
 
 /** A node serves only after its checks in `node/startup.ts`. */
 export const starting: Obstacle = pause("this node has just started, and is asking the other partitions about itself")
@@ -126,7 +126,6 @@ export class PartitionState implements Ownership {
     return misfit
   }
 
-  /** A new type is about to be registered with the key that it has. */
   whyUnplaced(service: Compiled): string | undefined {
     const misfit = this.misfitOf(service)
     return misfit === unsampled ? undefined : misfit?.why

@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { Effect, Equal, FiberMap, Option, Stream } from "effect"
+import { Effect, Equal, FiberMap, Option, Stream, Struct } from "effect"
 import { violated } from "../../internal/invariant.ts"
 import { merge, ownerOf, type Partition, rangeAt } from "../../model/Partition.ts"
 import { ReplicatedLog } from "../../protocols/ReplicatedLog.ts"
@@ -17,10 +17,11 @@ import { Replica } from "../../replicated/replica/Replica.ts"
 import { contactsOf } from "../operator/splits.ts"
 import { Partitions } from "../contract.ts"
 import { contractOf } from "../letters.ts"
+import type { Samples } from "../state.ts"
 import { makeHandOver, preferredLeaders } from "./balance.ts"
 import { carry } from "./courier.ts"
 import { clientAt, type Duty, type Node, persist } from "./duty.ts"
-import { confirmKey, replaceKey } from "./keys.ts"
+import { confirmKey, registerKey, replaceKey } from "./keys.ts"
 import { copyAndCut, sweep } from "./split.ts"
 import { checkAtStart, credentialsOf } from "./startup.ts"
 
@@ -61,8 +62,20 @@ const trackMembers = Effect.fnUntraced(function* ({ node, own }: Leading, self: 
   yield* own.Learn({ directory: [{ ...self, members: contactsOf(node.view()), version: self.version + 1 }] })
 })
 
+function* tasksForKeys(duty: Leading, samples: Samples): Generator<Task> {
+  const { actors, local } = duty
+  for (const { name } of actors) {
+    const what = `take this version's partitionKey of ${name}`
+    const noted = samples.find(({ service }) => service === name)
+    if (local.hasOtherKey(name)) yield { what, given: ["replace"], run: replaceKey(duty, name) }
+    else if (!local.fits(name, samples)) continue
+    else if (noted === undefined) yield { what, given: ["register"], run: registerKey(duty, name) }
+    else if (noted.isTentative === true) yield { what, given: ["confirm"], run: confirmKey(duty, name) }
+  }
+}
+
 function* tasksOf(duty: Leading, { own: owned, restoreIndex, state }: PartitionState): Generator<Task> {
-  const [{ actors, local, node, own }, { directory, from, samples, split }] = [duty, state]
+  const [{ actors, node, own }, { directory, from, samples, split }] = [duty, state]
   if (directory.length === 0 || state.isReplaced) return
   const self = ownerOf(directory, from)
   // A restored cluster may be a copy for a test, and must leave the partitions of its source alone.
@@ -75,23 +88,12 @@ function* tasksOf(duty: Leading, { own: owned, restoreIndex, state }: PartitionS
     const isCut = split.phase === "sweeping"
     const step: Task["run"] = isCut ? sweep(duty, split) : copyAndCut(duty, split)
     const run = Effect.tapError(step, ({ message }) => own.Note({ progress: 0, problem: message }))
-    yield { what: isCut ? "finish its split" : "split", given: [split.target.id, split.target.from], run }
+    // The target gets the partition keys when a copy begins. Before the first split, only a copy notes any.
+    const keys = isCut || owned === undefined ? [] : samples.map((one) => JSON.stringify(Struct.omit(one, ["keys"])))
+    yield { what: isCut ? "finish its split" : "split", given: [split.target.id, split.target.from, ...keys], run }
   }
   if (owned === undefined) return
-  if (actors.some(({ name }) => samples.every(({ service }) => service !== name))) {
-    yield {
-      what: "register new actors",
-      given: [],
-      run: Effect.suspend(() => own.Register({ samples: local.sample() })),
-    }
-  }
-  for (const { isTentative, service } of samples) {
-    const what = `take this version's partitionKey of ${service}`
-    if (local.hasOtherKey(service)) yield { what, given: ["replace"], run: replaceKey(duty, service) }
-    else if (isTentative === true && local.fits(service, samples)) {
-      yield { what, given: [], run: confirmKey(duty, service) }
-    }
-  }
+  yield* tasksForKeys(duty, samples)
   yield { what: "announce its members", given: [self.version], run: trackMembers(duty, self) }
   const preferred = preferredLeaders(directory).get(self.number)
   // A new leader would begin a split's copy again.

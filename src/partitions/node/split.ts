@@ -16,6 +16,7 @@ import type { Transfer } from "../machine/Transfer.ts"
 import type { Split } from "../../replicated/wire/partitions.ts"
 import { PartitionRefused, Partitions } from "../contract.ts"
 import { abortSlowTransactions } from "../operator/transactions.ts"
+import type { Samples } from "../state.ts"
 import { clientAt, type Duty } from "./duty.ts"
 
 /** The first and the longest freeze. One that was too short ends by itself, and the next is twice as long. */
@@ -161,6 +162,12 @@ const isNumberTaken = Effect.fnUntraced(function* (duty: Duty, target: Partition
 const taken = ({ number }: Partition): string =>
   `another split has taken the number ${number}: start the new nodes with another in --partition`
 
+/** The first split notes the key of every type. After that, a new type needs the other partitions to agree. */
+const samplesToRenew = ({ local }: Duty): Samples => {
+  const { own, state: { samples } } = local.ownership
+  return local.sample().filter(({ service }) => own === undefined || samples.some((one) => one.service === service))
+}
+
 /** Copies the moving buckets, and cuts. It undoes the split if the target refuses to take part. */
 export const copyAndCut = Effect.fnUntraced(function* (duty: Duty, split: Split) {
   const [{ local, own }, { target }] = [duty, split]
@@ -171,7 +178,7 @@ export const copyAndCut = Effect.fnUntraced(function* (duty: Duty, split: Split)
   }
   // Nothing can have replaced the only partition, so its calls need not wait for a check at the cut.
   if (local.ownership.own === undefined) local.admit()
-  const epoch = yield* own.Copy({ target: target.id, samples: local.sample() })
+  const epoch = yield* own.Copy({ target: target.id, samples: samplesToRenew(duty) })
   yield* installed(duty, epoch)
   const { directory, from, samples } = local.ownership.state
   const retired = samples.map(({ service }) => service).filter((service) => !local.runs(service))

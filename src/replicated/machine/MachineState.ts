@@ -79,9 +79,9 @@ export abstract class MachineState implements Timestamp {
       relatedTo: (service) => [...this.inner.reachOf(service), ...this.inner.callersOf(service)],
       isLocked: (service, table, key) => this.transactions.locks.hasRow(service, table, key),
       hasLocks: (service) => this.transactions.locks.concerns(service),
-      whyUnplaced: (name) => {
+      misfitOf: (name) => {
         const instance = this.services.get(name)
-        return instance && this.ownership?.whyUnplaced(instance.service)
+        return instance && this.ownership?.misfitOf(instance.service)
       },
     }
     this.surroundings = surroundings

@@ -66,6 +66,8 @@ export interface Ownership {
   /** Why a request cannot run here now; `undefined` if it can. A watch has no procedure. */
   obstacleTo(service: Compiled, procedure: Procedure | undefined, asked: Asked): Obstacle | undefined
   /** Why this version cannot tell which partition has the rows of a service; `undefined` if it can. */
+  misfitOf(service: Compiled): Obstacle | undefined
+  /** The reason of a misfit, unless the service is only new, and no leader has noted its key yet. */
   whyUnplaced(service: Compiled): string | undefined
   /** Whether a service must run no due rows. */
   suspends(service: Compiled): boolean

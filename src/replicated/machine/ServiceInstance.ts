@@ -14,7 +14,7 @@ import type { Resources } from "./deploy/room.ts"
 import { DueWork } from "./due/DueWork.ts"
 import { describeDefect } from "./run/EntryContext.ts"
 import type { Frame, Step } from "./run/Frame.ts"
-import type { Obstacles } from "./Obstacle.ts"
+import type { Obstacle, Obstacles } from "./Obstacle.ts"
 import { withBorrowed } from "./callers/borrowed.ts"
 import { checkAnswer, checkDecodedState, checkDepth } from "./run/depth.ts"
 import { escapeDefect } from "./sessions/keptRefusals.ts"
@@ -63,7 +63,7 @@ export interface Machine {
   readonly relatedTo: (service: ServiceInstance) => ReadonlyArray<ServiceInstance>
   readonly isLocked: (service: string, table: string, key: Key) => boolean
   readonly hasLocks: (service: string) => boolean
-  readonly whyUnplaced: (service: string) => string | undefined
+  readonly misfitOf: (service: string) => Obstacle | undefined
 }
 
 const isReading = "it is read-only, and returned another state or changes; return the state that it was given"
@@ -87,13 +87,22 @@ export class ServiceInstance {
   private readonly onResults: (results: ReadonlyArray<ServiceResult>) => void
   private readonly isLocked: Call["isLocked"]
   private readonly hasLocks: Call["hasLocks"]
-  private readonly whyUnplaced: Call["whyUnplaced"]
+  private readonly misfitOf: Machine["misfitOf"]
   private readonly slowState = new SlowStateDetector()
   private readonly hiddenTables = (): ReadonlyArray<string> => this.state.hiddenTables.map(({ name }) => name)
 
   private readonly refuse = (why: string): never => {
     this.surroundings.obstacles.met = { why, isLasting: true, code: "NoRoom" }
     throw new Error(why)
+  }
+
+  private readonly whyUnplaced = (service: string): string | undefined => this.misfitOf(service)?.why
+
+  private readonly waitUntilPlaced = (service: string): void => {
+    const misfit = this.misfitOf(service)
+    if (misfit?.isPause !== true) return
+    this.surroundings.obstacles.met = misfit
+    throw new Error(misfit.why)
   }
 
   constructor(service: Compiled, state: State, surroundings: Surroundings, machine: Machine) {
@@ -104,7 +113,7 @@ export class ServiceInstance {
     this.onResults = commit
     this.isLocked = (table, key) => isLocked(service.name, table, key)
     this.hasLocks = () => hasLocks(service.name)
-    this.whyUnplaced = machine.whyUnplaced
+    this.misfitOf = machine.misfitOf
     this.providedSchemas = once(() => {
       const related = relatedTo(this).map(({ service: { name, provided } }) => [name, provided.schemas] as const)
       return withBorrowed(service.provided.schemas, new Map(related))
@@ -246,6 +255,7 @@ export class ServiceInstance {
       longestRunMs: context.longestRunMs,
       partition: context.partition,
       whyUnplaced: this.whyUnplaced,
+      waitUntilPlaced: this.waitUntilPlaced,
     }
     const run = (state: unknown, isAgain: boolean) => {
       const own = isAgain && thawsItself ? { ...plain, mustThaw: true } : plain

@@ -81,6 +81,8 @@ export interface Call {
   readonly partition?: OwnPartition | undefined
   /** Why this version cannot tell which partition has the actors of a service; `undefined` if it can. */
   readonly whyUnplaced?: ((service: string) => string | undefined) | undefined
+  /** Throws while the partitions have yet to agree on the partition key of a service. The call then runs again later. */
+  readonly waitUntilPlaced?: ((service: string) => void) | undefined
 }
 
 /** The Schemas in the option `provided` of a service, and of all services that it can reach or that can reach it. Its own go first. */
