@@ -4,12 +4,23 @@ import { expect, it } from "@effect/vitest"
 import { Effect, Exit, Fiber, Result, Schema, Stream } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { onTestFinished, vi } from "vitest"
-import { Actor, Live, ReadOnly, Transaction } from "@synod/synod"
+import { Actor, Live, Migration, ReadOnly, Transaction } from "@synod/synod"
 import { TestCluster } from "@synod/synod/testing"
 import { ActorKeys } from "../../src/model/ActorKey.ts"
 import { LocalPartition } from "../../src/partitions/node/LocalPartition.ts"
 import { synod, temporaryDirectory } from "../cli/program.ts"
-import { launch, type Node, purses, scenario, start, succeed, until } from "./deployment.ts"
+import {
+  contractWith,
+  launch,
+  type Node,
+  purses,
+  restore,
+  resume,
+  scenario,
+  start,
+  succeed,
+  until,
+} from "./deployment.ts"
 import { at, first, fourth, inCluster, keysIn, second, third } from "./fixture.ts"
 import { awaitSplit, beginSplit } from "../../src/partitions/operator/splits.ts"
 
@@ -22,8 +33,9 @@ const rpcs = RpcGroup.make(Rpc.make("Join", { success: Schema.Int }))
 type PartitionKey = NonNullable<Actor.Options<typeof key.Type, never>["partitionKey"]>
 
 const Room = Actor.make("Room", { key, rpcs, partitionKey: "team" })
-const rooms = (partitionKey: PartitionKey) =>
+const rooms = (partitionKey: PartitionKey, migrations: ReadonlyArray<Migration.Migration> = []) =>
   Actor.implement(Actor.make("Room", { key, rpcs, partitionKey }), {
+    migrations,
     state: Schema.Int,
     initial: 0,
     handlers: { Join: (_, room) => room.update((count) => count + 1) },
@@ -126,6 +138,229 @@ scenario("an operator can accept a rewritten function, unless a stored actor wou
 
   yield* Effect.andThen(one.stop, one.startAgain([purses(), rooms(rewritten)]))
   expect(yield* Effect.provide(joinAll([fourth]), zero.context)).toEqual([teams.includes(fourth) ? 3 : 2])
+})
+
+inCluster(
+  "a client that was built with an earlier partition key still has transactions and live queries",
+  function* () {
+    const Count = Rpc.make("Count", { success: Schema.Int }).annotate(ReadOnly, true)
+    const versionBy = (partitionKey: PartitionKey) => Actor.make("Room", { key, rpcs: rpcs.add(Count), partitionKey })
+    const server = Actor.implement(versionBy("team"), {
+      state: Schema.Int,
+      initial: 0,
+      handlers: { Join: (_, room) => room.update((count) => count + 1), Count: (_, room) => room.state },
+    })
+    yield* TestCluster.use(({ deploy }) => deploy([server]))
+    yield* TestCluster.split
+    const Earlier = versionBy("name")
+    const [x, y] = [{ team: first, site: "home", name: fourth }, { team: fourth, site: "home", name: first }]
+    const room = yield* Earlier.client
+    expect(yield* Transaction.run(Effect.all([room(x).Join(), room(y).Join()]))).toEqual([1, 1])
+    const counts = Live.all({
+      x: Earlier.live({ ...x, name: third }).Count(),
+      y: Earlier.live({ ...y, name: second }).Count(),
+    })
+    expect(yield* Stream.runCollect(Stream.take(counts, 1))).toEqual([{ x: 0, y: 0 }])
+  },
+  { services: [rooms("name")] },
+)
+
+const picking: Record<string, PartitionKey> = {
+  "takes its key apart": (own) => {
+    const { team } = own
+    return team
+  },
+  "allows for a missing key": (own) => own?.team,
+}
+
+for (const [what, partitionKey] of Object.entries(picking)) {
+  inCluster(`a function that ${what} can be replaced by the name of its field`, function* () {
+    expect(yield* joinAll([first, fourth])).toEqual([1, 1])
+    yield* deploy("team")
+    expect(yield* joinAll([first, fourth])).toEqual([2, 2])
+  }, { services: [rooms(partitionKey)], partitions: 2 })
+}
+
+it("a name that is no field of the key is refused", () => {
+  expect(() => rooms("tean" as never)).toThrow(/the partitionKey of "Room" names "tean".*Did you mean "team"/)
+  expect(() => Actor.make("One", { key: Schema.String, rpcs, partitionKey: "length" as never })).toThrow(/no field/)
+})
+
+// ---------------------------------------------------------------------------------------------------------------------
+// With real nodes, and the operator's commands.
+
+const splitTwo = Effect.fnUntraced(function* (partitionKey: PartitionKey) {
+  const services = [purses(), rooms(partitionKey)]
+  const [zero, one] = [yield* start("zero", {}, services), yield* start("one", { partition: 1 }, services)]
+  yield* awaitSplit(zero.client, yield* beginSplit(zero.client, one.client))
+  return [zero, one] as const
+})
+
+const runWith = Effect.fnUntraced(function* (partitionKey: PartitionKey, node: Node, ...command: Array<string>) {
+  const { fiber, said } = yield* launch([purses(), rooms(partitionKey)], ...command, ...node.flags)
+  const code = Exit.isFailure(yield* Fiber.await(fiber)) ? 1 : process.exitCode ?? 0
+  process.exitCode = 0
+  return `${yield* said}\nexit ${code}`
+})
+
+scenario("an operator can accept a rewritten function, unless a stored actor would move", function* () {
+  const [zero, one] = yield* splitTwo(({ team }) => team.trim())
+  const teams = keysIn(0, 256, 20)
+  yield* Effect.provide(joinAll([...teams, fourth]), zero.context)
+  const rewritten: PartitionKey = ({ team }) => team.trimStart().trimEnd()
+  const moving: PartitionKey = ({ team }) => team === fourth ? first : team.trim()
+
+  expect(yield* runWith(moving, zero, "partitions", "accept")).toMatch(/nothing was accepted: in partition 1.*exit 1/s)
+  expect(yield* runWith("name", zero, "partitions", "accept")).toMatch(/nothing was accepted.*exit 1/s)
+  expect(yield* runWith(rewritten, zero, "preflight")).toMatch(/FAILS.*synod partitions accept.*exit 1/s)
+  expect(yield* runWith(rewritten, zero, "partitions", "accept")).toMatch(/of Room may serve now.\nexit 0/)
+  expect(yield* runWith(rewritten, zero, "preflight")).toMatch(/exit 0$/)
+  expect(yield* runWith(moving, zero, "preflight")).toMatch(/exit 1$/)
+
+  yield* Effect.andThen(one.stop, one.startAgain([purses(), rooms(rewritten)]))
+  expect(yield* Effect.provide(joinAll([fourth]), zero.context)).toEqual([teams.includes(fourth) ? 3 : 2])
+})
+
+scenario("an operator can accept a name in place of a function that a factory has made", function* () {
+  const by = (field: "team" | "name"): PartitionKey => (own) => own[field]
+  const [zero] = yield* splitTwo(by("team"))
+  yield* Effect.provide(joinAll([first, fourth]), zero.context)
+  expect(yield* runWith("team", zero, "preflight")).toMatch(/FAILS.*synod partitions accept.*exit 1/s)
+  expect(yield* runWith("team", zero, "partitions", "accept")).toMatch(/of Room may serve now.\nexit 0/)
+  expect(yield* runWith("team", zero, "preflight")).toMatch(/exit 0$/)
+})
+
+inCluster(
+  "a client that was built with an earlier partition key still has transactions and live queries",
+  function* () {
+    const Count = Rpc.make("Count", { success: Schema.Int }).annotate(ReadOnly, true)
+    const versionBy = (partitionKey: PartitionKey) => Actor.make("Room", { key, rpcs: rpcs.add(Count), partitionKey })
+    const server = Actor.implement(versionBy("team"), {
+      state: Schema.Int,
+      initial: 0,
+      handlers: { Join: (_, room) => room.update((count) => count + 1), Count: (_, room) => room.state },
+    })
+    yield* TestCluster.use(({ deploy }) => deploy([server]))
+    yield* TestCluster.split
+    const Earlier = versionBy("name")
+    const [x, y] = [{ team: first, site: "home", name: fourth }, { team: fourth, site: "home", name: first }]
+    const room = yield* Earlier.client
+    expect(yield* Transaction.run(Effect.all([room(x).Join(), room(y).Join()]))).toEqual([1, 1])
+    const counts = Live.all({
+      x: Earlier.live({ ...x, name: third }).Count(),
+      y: Earlier.live({ ...y, name: second }).Count(),
+    })
+    expect(yield* Stream.runCollect(Stream.take(counts, 1))).toEqual([{ x: 0, y: 0 }])
+  },
+  { services: [rooms("name")] },
+)
+
+const picking: Record<string, PartitionKey> = {
+  "takes its key apart": (own) => {
+    const { team } = own
+    return team
+  },
+  "allows for a missing key": (own) => own?.team,
+}
+
+for (const [what, partitionKey] of Object.entries(picking)) {
+  inCluster(`a function that ${what} can be replaced by the name of its field`, function* () {
+    expect(yield* joinAll([first, fourth])).toEqual([1, 1])
+    yield* deploy("team")
+    expect(yield* joinAll([first, fourth])).toEqual([2, 2])
+  }, { services: [rooms(partitionKey)], partitions: 2 })
+}
+
+it("a name that is no field of the key is refused", () => {
+  expect(() => rooms("tean" as never)).toThrow(/the partitionKey of "Room" names "tean".*Did you mean "team"/)
+  expect(() => Actor.make("One", { key: Schema.String, rpcs, partitionKey: "length" as never })).toThrow(/no field/)
+})
+
+// ---------------------------------------------------------------------------------------------------------------------
+// With real nodes, and the operator's commands.
+
+const splitTwo = Effect.fnUntraced(function* (partitionKey: PartitionKey) {
+  const services = [purses(), rooms(partitionKey)]
+  const [zero, one] = [yield* start("zero", {}, services), yield* start("one", { partition: 1 }, services)]
+  yield* awaitSplit(zero.client, yield* beginSplit(zero.client, one.client))
+  return [zero, one] as const
+})
+
+const runWith = Effect.fnUntraced(function* (partitionKey: PartitionKey, node: Node, ...command: Array<string>) {
+  const { fiber, said } = yield* launch([purses(), rooms(partitionKey)], ...command, ...node.flags)
+  const code = Exit.isFailure(yield* Fiber.await(fiber)) ? 1 : process.exitCode ?? 0
+  process.exitCode = 0
+  return `${yield* said}\nexit ${code}`
+})
+
+scenario("an operator can accept a rewritten function, unless a stored actor would move", function* () {
+  const [zero, one] = yield* splitTwo(({ team }) => team.trim())
+  const teams = keysIn(0, 256, 20)
+  yield* Effect.provide(joinAll([...teams, fourth]), zero.context)
+  const rewritten: PartitionKey = ({ team }) => team.trimStart().trimEnd()
+  const moving: PartitionKey = ({ team }) => team === fourth ? first : team.trim()
+
+  expect(yield* runWith(moving, zero, "partitions", "accept")).toMatch(/nothing was accepted: in partition 1.*exit 1/s)
+  expect(yield* runWith("name", zero, "partitions", "accept")).toMatch(/nothing was accepted.*exit 1/s)
+  expect(yield* runWith(rewritten, zero, "preflight")).toMatch(/FAILS.*synod partitions accept.*exit 1/s)
+  expect(yield* runWith(rewritten, zero, "partitions", "accept")).toMatch(/of Room may serve now.\nexit 0/)
+  expect(yield* runWith(rewritten, zero, "preflight")).toMatch(/exit 0$/)
+  expect(yield* runWith(moving, zero, "preflight")).toMatch(/exit 1$/)
+
+  yield* Effect.andThen(one.stop, one.startAgain([purses(), rooms(rewritten)]))
+  expect(yield* Effect.provide(joinAll([fourth]), zero.context)).toEqual([teams.includes(fourth) ? 3 : 2])
+})
+
+scenario("an operator can accept a name in place of a function that a factory has made", function* () {
+  const by = (field: "team" | "name"): PartitionKey => (own) => own[field]
+  const [zero] = yield* splitTwo(by("team"))
+  yield* Effect.provide(joinAll([first, fourth]), zero.context)
+  expect(yield* runWith("team", zero, "preflight")).toMatch(/FAILS.*synod partitions accept.*exit 1/s)
+  expect(yield* runWith("team", zero, "partitions", "accept")).toMatch(/of Room may serve now.\nexit 0/)
+  expect(yield* runWith("team", zero, "preflight")).toMatch(/exit 0$/)
+})
+
+scenario(
+  "a function that would move an actor which is not stored yet is refused, with the key of that actor",
+  function* () {
+    const services = [purses(contractWith())]
+    const [zero, one] = [yield* start("zero", {}, services), yield* start("one", { partition: 1 }, services)]
+    yield* awaitSplit(zero.client, yield* beginSplit(zero.client, one.client))
+    yield* zero.purse(first).Add({ amount: 1 })
+    const trimming = [purses(contractWith((key) => key.trim()))]
+    const { fiber, said } = yield* launch(trimming, "partitions", "accept", ...zero.flags)
+    expect(yield* Effect.andThen(Fiber.await(fiber), said)).toMatch(
+      /nothing was accepted.*another result for the key " Bob ".*may still create/s,
+    )
+    process.exitCode = 0
+  },
+)
+
+const Count = Schema.Struct({ value: Schema.Int })
+const tenfold = Migration.rows("tenfold", {
+  table: "state.actors",
+  from: Count,
+  to: Count,
+  convert: ({ value }) => ({ value: 10 * value }),
+})
+
+scenario("a backup is resumed under a migration and a rewritten function, which is then accepted", function* () {
+  const [[zero], backup] = [yield* splitTwo("team"), `${temporaryDirectory()}/set`]
+  yield* Effect.provide(joinAll([first, fourth]), zero.context)
+  yield* succeed("backup", backup, ...zero.flags)
+  const newer = [purses(), rooms(({ team }) => String(team), [tenfold])]
+  const copies = [yield* restore(backup, 0, newer), yield* restore(backup, 1, newer)] as const
+  const accept = Effect.flatMap(
+    launch(newer, "partitions", "accept", ...copies[0].flags),
+    ({ fiber, said }) => Effect.andThen(Fiber.await(fiber), said),
+  )
+  expect(yield* accept).toContain("run synod partitions resume")
+  process.exitCode = 0
+  const { code, err, out } = yield* resume(copies)
+  expect(code, err).toBe(0)
+  expect(out).toMatch(/Partition 1 cannot serve all its actors.*run "synod partitions accept"/s)
+  expect(yield* accept).toContain("of Room may serve now")
+  expect(yield* Effect.provide(joinAll([first, fourth]), copies[0].context)).toEqual([11, 11])
 })
 
 /** Its result has the fields in the order of its argument. */

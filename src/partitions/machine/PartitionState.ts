@@ -93,9 +93,12 @@ export class PartitionState implements Ownership {
     return this.own !== undefined && (this.own.mode !== "serving" || this.misfitOf(service) !== undefined)
   }
 
-  /** A restored partition needs its migrations, since `resume` reads its channels. */
+  /**
+   * A restored partition needs its migrations, since `resume` reads its channels. That holds under another partition key too, which
+   * can be accepted or replaced only afterwards. Its backup still has the earlier rows.
+   */
   suspendsUpkeep(service: Compiled): boolean {
-    return this.own?.mode === "restored" ? this.misfitOf(service)?.isLasting === true : this.suspends(service)
+    return this.own?.mode !== "restored" && this.suspends(service)
   }
 
   obstacleTo(service: Compiled, procedure: Procedure | undefined, asked: Asked): Obstacle | undefined {

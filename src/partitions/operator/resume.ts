@@ -40,6 +40,7 @@ const meet = Effect.fnUntraced(function* (client: Client) {
     ...report,
     backup,
     lacking,
+    misfit: statuses.find(({ leader, node }) => leader === node)?.partition?.misfit,
     ...rangeAt(report.directory, report.from),
     actors,
     cluster,
@@ -172,5 +173,8 @@ export const resume = Effect.fnUntraced(function* (clients: ReadonlyArray<Client
   const version = Math.max(Math.floor(yield* Clock.currentTimeMillis), ...known)
   const directory = all.map(({ cluster, from, number }) => ({ ...cluster, number, from, version }))
   for (const { ask } of all) yield* (yield* ask(Partitions.client)).Resume({ directory })
-  return { partitions: all.length, resumed: restored.map(({ number }) => number), ...loss }
+  const notes = all.flatMap(({ misfit, number }) =>
+    misfit === undefined ? [] : [`Partition ${number} cannot serve all its actors: ${misfit}`]
+  )
+  return { partitions: all.length, resumed: restored.map(({ number }) => number), ...loss, notes }
 })
