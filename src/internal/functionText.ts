@@ -135,14 +135,28 @@ const fieldFinder = (parameter: string): (expression: string) => string | undefi
   return (expression) => fields.get(expression)
 }
 
-/** The fields that a function returns, as `(row) => row.id` and `({ a, b }) => [b, a]` do. `undefined` if it does more. */
-export const pickedBy = (source: string): Fields | undefined => {
-  const [, enclosed, bare, returned, body] = simpleFunction.exec(withoutLayout(source).replace(/ ,(?= [}\]])/g, "")) ??
-    []
+const pickedIn = (text: string): Fields | undefined => {
+  const [, enclosed, bare, returned, body] = simpleFunction.exec(text.replace(/ ,(?= [}\]])/g, "")) ?? []
   const [parameter, result] = [enclosed ?? bare, returned ?? body]
   if (parameter === undefined || result === undefined) return undefined
   const fieldOf = fieldFinder(parameter)
   if (!/^\[ .* \]$/.test(result)) return fieldOf(result)
   const fields = result.slice(2, -2).split(" , ").map(fieldOf)
   return fields.every((field) => field !== undefined) ? fields : undefined
+}
+
+/** The fields that a function returns, as `(row) => row.id` and `({ a, b }) => [b, a]` do. `undefined` if it does more. */
+export const pickedBy = (source: string): Fields | undefined => pickedIn(withoutLayout(source))
+
+const unpacking = new RegExp(String.raw`^(?:${head}) (?:=> )?\{ (?:const|let|var) (\{ [\w$ ,:]+ \}) = ([\w$]+) return `)
+
+/**
+ * The fields that a partition key picks. Its argument is never missing, so it may use `?.`. It may also take that apart in a first
+ * statement. `pickedBy` cannot learn such forms, since stored fingerprints depend on what it finds.
+ */
+export const pickedFromKeyBy = (source: string): Fields | undefined => {
+  const text = withoutNeedlessParentheses(tokensOf(source).filter((token) => token !== "?.")).join(" ")
+  const [start = "", enclosed, bare, pattern, unpacked] = unpacking.exec(text) ?? []
+  const unpacksKey = unpacked !== undefined && unpacked === (enclosed ?? bare)
+  return pickedIn(unpacksKey ? `( ${pattern} ) => { return ${text.slice(start.length)}` : text)
 }

@@ -2,7 +2,7 @@
 import { parseExpressionAt } from "acorn"
 import { Effect, Random } from "effect"
 import { expect, it } from "vitest"
-import { pickedBy, withoutLayout } from "../../src/internal/functionText.ts"
+import { pickedBy, pickedFromKeyBy, withoutLayout } from "../../src/internal/functionText.ts"
 import { Dice } from "../../src/testing/faults/Dice.ts"
 
 it.each([
@@ -102,4 +102,27 @@ it.each<readonly [string, unknown]>([
   ["(k) => [k.a, 1]", undefined],
   ["(k) => { k.team }", undefined],
   ["function () { [native code] }", undefined],
-])("%s picks %j", (source, fields) => expect(pickedBy(source)).toEqual(fields))
+])("%s picks %j", (source, fields) => {
+  expect([pickedBy(source), pickedFromKeyBy(source)]).toEqual([fields, fields])
+})
+
+it.each<readonly [string, unknown]>([
+  ["(key) => { const { team } = key; return team }", "team"],
+  ["k=>{let{a,b:c}=k;return[c,a]}", ["b", "a"]],
+  ["function pick(key) {\n  const { team, } = key\n  return team\n}", "team"],
+  ["(key) => key?.team", "team"],
+  ["(key) => [key?.a, key?.['b ?. c']]", ["a", "b ?. c"]],
+  ["(key) => key?.team?.length", undefined],
+  ["(key) => key?.team ?? 1", undefined],
+  ["(key) => key[field]", undefined],
+  ["(key) => { const { team } = other; return team }", undefined],
+  ["(key) => { const { team } = key.inner; return team }", undefined],
+  ["(key) => { const { team = 1 } = key; return team }", undefined],
+  ["(key) => { const { team } = key; return key }", undefined],
+  ["(key) => { let { team } = key; team += 1; return team }", undefined],
+  ["async (key) => { const { team } = key; return team }", undefined],
+])("as a partition key, %s picks %j", (source, fields) => {
+  expect(pickedFromKeyBy(source)).toEqual(fields)
+  // Stored fingerprints depend on this one.
+  expect(pickedBy(source)).toBeUndefined()
+})

@@ -4,7 +4,7 @@
  * @module
  */
 import { Result } from "effect"
-import { pickedBy } from "../../internal/functionText.ts"
+import { pickedFromKeyBy } from "../../internal/functionText.ts"
 import type { Stored } from "../../model/table/Rows.ts"
 import type { Machine } from "../../replicated/machine/Ownership.ts"
 import type { Compiled } from "../../replicated/machine/service/Procedure.ts"
@@ -50,7 +50,7 @@ export const mayReplace = (service: Placed, samples: Samples, machine: Machine, 
 
 const isKnown = ({ exact, fingerprint }: Identity, sample: Sample): boolean => {
   if (sample.fingerprint === fingerprint || sample.accepted?.includes(exact) === true) return true
-  const picked = sample.source === undefined ? undefined : pickedBy(sample.source)
+  const picked = sample.source === undefined ? undefined : pickedFromKeyBy(sample.source)
   return picked !== undefined && fingerprintOfFields(picked) === exact
 }
 
