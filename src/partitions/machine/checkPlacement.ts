@@ -13,7 +13,7 @@ import { tablesIn } from "../../replicated/machine/rows/StoredTables.ts"
 import type { OwnPartition } from "../../replicated/machine/service/Service.ts"
 import { costOfRow, type Work } from "../../replicated/machine/snapshot/Work.ts"
 import type { State } from "../state.ts"
-import { mayBeDoubled, mayReplace, misplacementOf, sampleOf } from "./fit.ts"
+import { mayBeDoubled, mayReplace, type Misplacement, misplacementOf, sampleOf } from "./fit.ts"
 import type { Placement } from "../../replicated/machine/service/Placement.ts"
 
 /** How a version of a service fits the data of one partition. */
@@ -64,6 +64,10 @@ function* elsewhere({ records }: Installed, name: string, placement: Placement, 
   return found
 }
 
+const inWords = ({ movedKey, why }: Misplacement): string =>
+  movedKey === undefined ? why : `${why}. This version gives another result for the key ${movedKey}. ` +
+    "That counts even if no such actor is stored, because nodes with the earlier version may still create it"
+
 /** What a partition owns, and what it has stored of that. */
 interface Owned {
   readonly own: OwnPartition | undefined
@@ -78,7 +82,7 @@ export function* checkPlacement(machine: Installed, ownership: Owned | undefined
   if (mayReplace(service, samples, machine, records)) return { strays: [] }
   const misplacement = misplacementOf(service, samples)
   if (placement === undefined || (misplacement !== undefined && misplacement.isAcceptable !== true)) {
-    return { problem: misplacement?.why, strays: [] }
+    return { problem: misplacement && inWords(misplacement), strays: [] }
   }
   if (own.isSweeping) {
     return { problem: "its partitionKey cannot be checked during a split: try again when that has ended", strays: [] }

@@ -21,6 +21,8 @@ export interface Misplacement {
   readonly why: string
   /** Whether nothing but its fingerprint speaks against it. An operator may then accept it. */
   readonly isAcceptable?: true
+  /** A sampled key that it puts into another bucket, as JSON. It may be that of a real actor, so only an operator sees it. */
+  readonly movedKey?: string
 }
 
 export const sampleOf = ({ name }: Placed, samples: Samples): Sample | undefined =>
@@ -69,9 +71,9 @@ export const misplacementOf = (service: Placed, samples: Samples): Misplacement 
   const sample = sampleOf(service, samples)
   if (sample === undefined) return undefined
   const why = changed(name, sample)
-  if (identity === undefined || sample.keys.some(([key, bucket]) => placement?.bucketOfKey(key) !== bucket)) {
-    return { why }
-  }
+  if (identity === undefined) return { why }
+  const moved = sample.keys.find(([key, bucket]) => placement?.bucketOfKey(key) !== bucket)
+  if (moved !== undefined) return { why, movedKey: moved[0] }
   if (isKnown(identity.success, sample)) return undefined
   const cure = 'If it gives every key the same result as before, run "synod partitions accept" with this version'
   return { why: `${why}. ${cure}`, isAcceptable: true }
