@@ -71,7 +71,7 @@ export const readerOf = (
 const isRead = (value: unknown, [name, ...rest]: ReadonlyArray<string>): boolean =>
   name === undefined || value instanceof TableValue ? value !== undefined : isRead(partAt(value, [name]), rest)
 
-/** The same deploy may have migrated other services, and this service in other partitions. Their old versions no longer serve. */
+/** A deploy may already have migrated other services, and this service in other partitions. Their old versions no longer serve. */
 const cureOfStep =
   "Its data here is unchanged. Correct the step, or take only this service back to the version before. " +
   "With several partitions, go back only in the partitions that report this, because the others may have migrated"
