@@ -15,6 +15,7 @@ import { isOfTransactions } from "../../wire/envelopes.ts"
 import type { Procedure } from "../calls.ts"
 import type { CallError, WatchError } from "../errors.ts"
 import type { ClientPartitions, ReplicatedClientService as Client } from "../ReplicatedClientService.ts"
+import { hasOthers, reportOf } from "./report.ts"
 
 /** Makes the client of a partition. Its members may change, so it gets a function that gives the latest entry. */
 export type Connect = (partition: () => Partition, scope: Scope.Scope) => Effect.Effect<Client>
@@ -46,6 +47,8 @@ interface Connected {
   readonly id: string
   readonly client: Client
   readonly scope: Scope.Closeable
+  /** The entry by which it was last asked for. The target of a split is in no directory, and may get new addresses too. */
+  readonly asked: { entry: Partition }
 }
 
 /** The partitions as one client knows them. */
@@ -151,9 +154,9 @@ export class Router implements ClientPartitions {
   private clientOf(partition: Partition): Effect.Effect<Client> {
     if (partition.from === this.homeFrom) return Effect.succeed(this.first)
     const known = this.others.get(partition.from)
-    return known?.id === partition.id
-      ? Effect.succeed(known.client)
-      : this.connecting.withPermit(this.replace(partition))
+    if (known?.id !== partition.id) return this.connecting.withPermit(this.replace(partition))
+    known.asked.entry = partition
+    return Effect.succeed(known.client)
   }
 
   private readonly replace = Effect.fnUntraced({ self: this }, function* (partition: Partition) {
@@ -161,10 +164,48 @@ export class Router implements ClientPartitions {
     const known = this.others.get(from)
     if (known?.id === id) return known.client
     const scope = yield* Scope.fork(this.scope)
-    const latest = () => this.directory.find((listed) => listed.id === id) ?? partition
+    const asked = { entry: partition }
+    const latest = () => this.directory.find((listed) => listed.id === id) ?? asked.entry
     const client = yield* this.connect(latest, scope)
-    this.others.set(from, { id, client, scope })
+    this.others.set(from, { id, client, scope, asked })
+    yield* Effect.forkIn(Effect.interruptible(this.lookOutFor(partition, client)), scope)
     if (known !== undefined) yield* Scope.close(known.scope, Exit.void)
     return client
   }, Effect.uninterruptible)
+
+  /** A partition that cannot be reached gives no hints. So the home is asked what has become of it, once a second. */
+  private lookOutFor(partition: Partition, { outage }: Client): Effect.Effect<void> {
+    const search = Effect.forever(Effect.delay(Effect.ignore(this.lookFor(partition)), "1 second"))
+    return outage.pipe(
+      Stream.map((problem) => problem !== undefined),
+      Stream.changes,
+      Stream.switchMap((isOut) => isOut ? Stream.fromEffect(search) : Stream.empty),
+      Stream.runDrain,
+    )
+  }
+
+  /** It may have new addresses, or a restored successor. After a restore to before its split, it is gone. */
+  private readonly lookFor = Effect.fnUntraced({ self: this }, function* ({ from }: Partition) {
+    const known = this.directory
+    if (known.every((listed) => listed.from !== from)) return
+    const report = yield* this.reportOn(from)
+    if (report?.mode !== "serving" || this.directory !== known) return
+    const isCurrent = (listed: Partition) => listed.from !== from || report.directory.some(({ id }) => id === listed.id)
+    const current = known.every(isCurrent) ? known : known.filter(isCurrent)
+    this.directory = hasOthers(report) ? merge(current, report.directory) : []
+    for (const [start, { id, scope }] of this.others) {
+      if (known.every(({ from }) => from !== start) || this.directory.some((listed) => listed.id === id)) continue
+      this.others.delete(start)
+      // That sends its waiting requests elsewhere, and may end this fiber.
+      yield* Effect.forkIn(Scope.close(scope, Exit.void), this.scope)
+    }
+  })
+
+  /** The report of the home. If that lists no partition at this bucket, it may have missed a split, so the owner is asked. */
+  private readonly reportOn = Effect.fnUntraced({ self: this }, function* (bucket: number) {
+    const report = yield* reportOf(this.first)
+    if (!hasOthers(report)) return report
+    const owner = ownerOf(report.directory, bucket)
+    return owner.from === bucket ? report : yield* reportOf(yield* this.clientOf(owner))
+  })
 }

@@ -3,28 +3,13 @@
  *
  * @module
  */
-import { Effect, Result, Schema } from "effect"
+import { Effect, Result } from "effect"
 import type { Partition } from "../../../model/Partition.ts"
-import { reportEnvelope } from "../../wire/envelopes.ts"
-import * as Wire from "../../wire/partitions.ts"
-import type { Consistency } from "../calls.ts"
 import { type QueryError, Unavailable } from "../errors.ts"
 import { ReplicatedClient } from "../ReplicatedClient.ts"
-import type { ReplicatedClientService as Client } from "../ReplicatedClientService.ts"
+import { hasOthers, reportOf } from "./report.ts"
 
-/** What the partition of a client says about itself; `undefined` if its cluster cannot have partitions. */
-export const reportOf = (
-  client: Client,
-  consistency: Consistency = "linearizable",
-): Effect.Effect<Wire.Report | undefined, QueryError> =>
-  client.query(reportEnvelope, consistency).pipe(
-    Effect.map(({ exit }) => Schema.decodeUnknownSync(Wire.Report)(exit._tag === "Success" ? exit.value : exit)),
-    Effect.catchIf((error) => error._tag === "Rejected" && error.code === "NoService", () => Effect.undefined),
-  )
-
-/** A restored partition may be a copy for a test, so a client must not follow it to the partitions of its source. */
-const hasOthers = (report: Wire.Report | undefined): report is Wire.Report =>
-  report?.mode === "serving" && report.directory.length > 1
+export { reportOf }
 
 /** The outcome at one partition. That is `undefined` if there are no others. */
 export interface Outcome<A, E> {
