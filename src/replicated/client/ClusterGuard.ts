@@ -19,7 +19,8 @@ const howToChoose = (cluster: Identity.Identity, rivals: ReadonlyArray<Identity.
 
 /**
  * Chooses the client's cluster, and refuses the nodes of all others. Before it chooses, it looks at all addresses. It
- * moves to a cluster that was restored from the chosen one only if no address answers for the chosen one any more.
+ * moves to a cluster that was restored from the chosen one, or from an ancestor of it, only if no address answers for the
+ * chosen one any more.
  */
 export class ClusterGuard {
   private chosen: Identity.Identity | undefined
@@ -29,6 +30,8 @@ export class ClusterGuard {
   private readonly undecided = new Set<string>()
   /** The addresses at which the latest connection found a node that runs, but was refused by either side. */
   private readonly refused = new Set<string>()
+  /** The ids of the clusters that it has moved away from. It never goes back. */
+  private readonly left = new Set<Identity.Identity["id"]>()
   private readonly wanted: string | undefined
   private readonly after: Timers["after"]
   private readonly addresses: () => ReadonlyArray<string>
@@ -122,9 +125,13 @@ export class ClusterGuard {
   private isCandidate(cluster: Identity.Identity): boolean {
     const { chosen } = this
     if (chosen === undefined) return true
-    return chosen.id === null
-      ? cluster.name === chosen.name && cluster.id !== null
-      : Identity.descendsFrom(cluster, chosen)
+    return chosen.id === null ? cluster.name === chosen.name && cluster.id !== null : this.maySucceed(cluster, chosen)
+  }
+
+  /** An operator may restore once more, from a backup that is older than the chosen cluster. */
+  private maySucceed({ ancestors, id }: Identity.Identity, chosen: Identity.Identity): boolean {
+    if (id === chosen.id || this.left.has(id) || chosen.ancestors.some((ancestor) => ancestor === id)) return false
+    return ancestors.some((ancestor) => ancestor === chosen.id || chosen.ancestors.includes(ancestor))
   }
 
   private problemWith(cluster: Identity.Identity | undefined): string | undefined {
@@ -149,6 +156,7 @@ export class ClusterGuard {
     const rivals = [...seen].filter(([, other]) => !Identity.mayBeSame(cluster, other))
     if (chosen !== undefined && chosen.id !== null) {
       if (rivals.some(([, { id }]) => id === chosen.id)) return Identity.mismatch(chosen, cluster)
+      this.left.add(chosen.id)
       this.onRestore()
     } else if (rivals.length > 0) {
       const isRelated = rivals.some(([, other]) =>

@@ -162,4 +162,15 @@ describe("A client that has its cluster", () => {
     answers.fill(live)
     expect(connect(2)).toEqual(refused("(live), not to"))
   })
+
+  it("follows a second restore from the same backup, and does not go back to the first", () => {
+    const { answers, connect } = running(restored, restored, restored)
+    expect(connect(0)).toEqual(opened)
+    answers.fill(cluster("again", "live"), 0, 2)
+    expect(connect(0)).toEqual(refused("(again), not to"))
+    answers[2] = "down"
+    expect(connect(0)).toEqual(opened)
+    answers.fill(restored)
+    expect(connect(0)).toEqual(refused("(restored), not to"))
+  })
 })
