@@ -45,6 +45,9 @@ const unconfirmed = ({ name }: Compiled): string =>
 /** A node serves only after its checks in `node/startup.ts`. */
 export const starting: Obstacle = pause("this node has just started, and is asking the other partitions about itself")
 
+/** Until a restored cluster has its own id, its log takes it for its source. */
+export const unidentified: Obstacle = pause("this node has just started, and its cluster has no id yet")
+
 const hasSender = Schema.is(Schema.Struct({ sender: Sender }))
 
 const doubled = ({ name }: Compiled): string =>
@@ -104,7 +107,7 @@ export class PartitionState implements Ownership {
   obstacleTo(service: Compiled, procedure: Procedure | undefined, asked: Asked): Obstacle | undefined {
     const { own, state: { heldFor, hold, split } } = this
     if (own === undefined && split?.phase !== "frozen") return undefined
-    if (service.name === Partitions.name) return asked.procedure === "Receive" ? this.unchecked : undefined
+    if (service.name === Partitions.name) return this.obstacleToOwn(asked)
     // An operator compares and repairs the channels of a restored partition before it serves.
     const isRepair = own?.mode === "restored" && procedure?.isForOperators === true
     const bucket = asked.payload === undefined ? undefined : procedure?.bucketOf?.(asked.payload)
@@ -164,6 +167,12 @@ export class PartitionState implements Ownership {
     const refusal = problem ?? misplacement
     if (refusal !== undefined) return [{ fails: true, text: refusal }]
     return strays.map((text) => ({ fails: acceptable !== undefined, text }))
+  }
+
+  /** Partitions ask each other during their checks, so only the pages of a split wait for those. */
+  private obstacleToOwn({ procedure }: Asked): Obstacle | undefined {
+    const { unchecked } = this
+    return procedure === "Receive" || (procedure === "Report" && unchecked === unidentified) ? unchecked : undefined
   }
 
   private refusalOf(

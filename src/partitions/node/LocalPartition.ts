@@ -9,7 +9,7 @@ import type { Range } from "../../model/Partition.ts"
 import type { Obstacle } from "../../replicated/machine/Obstacle.ts"
 import type { RunningReplica } from "../../replicated/replica/Replica.ts"
 import { hasOtherKey, mayReplace, misplacementOf } from "../machine/fit.ts"
-import { partitionOf, type PartitionState, starting } from "../machine/PartitionState.ts"
+import { partitionOf, type PartitionState, starting, unidentified } from "../machine/PartitionState.ts"
 import { Transfer } from "../machine/Transfer.ts"
 import type { Installed, Observer, Signals } from "../../replicated/machine/Ownership.ts"
 import type { Compiled } from "../../replicated/machine/service/Procedure.ts"
@@ -29,7 +29,7 @@ export class LocalPartition implements Observer {
     this.machine = machine
     this.onRangeChange = onRangeChange
     this.onChecked = onChecked
-    machine.unchecked = starting
+    machine.unchecked = unidentified
     this.told = this.ownership
   }
 
@@ -110,6 +110,11 @@ export class LocalPartition implements Observer {
         keys: keys.map((key) => [key, placement.bucketOfKey(key)] as const),
       }]
     }).toArray()
+  }
+
+  /** The node knows the id of its cluster. */
+  identify(): void {
+    if (this.machine.unchecked === unidentified) this.checked(starting)
   }
 
   /** The node has passed its checks. */

@@ -54,6 +54,8 @@ const checkFitsSource = Effect.fnUntraced(function* (duty: Duty, { credentials, 
 /** Runs each check when it applies. `inform` tells the node's client of the other partitions, if there are any. */
 export const checkAtStart = Effect.fnUntraced(function* (duty: Duty, inform: () => boolean) {
   const { changes } = duty.local
+  while (duty.node.clusterId() === null) yield* Effect.sleep("20 millis")
+  duty.local.identify()
   const asSpare = changes.pipe(
     Stream.map(({ state }) => state.incoming),
     Stream.changesWith((a, b) => Equal.equals([a?.source, a?.credentials], [b?.source, b?.credentials])),
