@@ -153,7 +153,10 @@ export const service = ReplicatedService.implement(Partitions, {
       const split: Split = { target, to: rangeAt(state.directory, state.from).to, phase: "copying", progress: 0 }
       const { partition, restoreIndex = 0 } = call
       const first = partition === undefined && { number: 0, directory: [source], restoreIndex }
-      return [{ ...state, ...first, split, problem: null, epoch: state.epoch + 1 }, undefined]
+      return [
+        { ...Struct.omit(state, ["copiesTo"]), ...first, split, problem: null, epoch: state.epoch + 1 },
+        undefined,
+      ]
     },
 
     *Undo(state, { problem, target }) {
@@ -167,7 +170,8 @@ export const service = ReplicatedService.implement(Partitions, {
       if ((yield* splitOf(state, state.epoch, false)).target.id !== target) return yield* refuse(overtaken)
       const epoch = state.epoch + 1
       // Before the first split, a partition key may still change.
-      return [{ ...thawed(state), epoch, samples: partition ? renewed(state.samples, samples) : samples }, epoch]
+      const noted = partition ? renewed(state.samples, samples) : samples
+      return [{ ...thawed(state), epoch, copiesTo: target, samples: noted }, epoch]
     },
 
     *Freeze(state, { epoch, forMs }) {

@@ -52,6 +52,8 @@ export const State = Schema.Struct({
   samples: Samples,
   /** Rises with each copy and freeze, and with a hold outside a split, so a former leader cannot go on with its own. */
   epoch: Schema.Natural,
+  /** The id of the latest target to which it has begun to copy. No other partition can take that one's number. */
+  copiesTo: Schema.optionalKey(Schema.String),
   /** The id of a backup of all partitions, while messages and transactions wait for it to begin. */
   heldFor: Schema.NullOr(Schema.String),
   /** The number of the latest hold, and whether all writes wait for it. An earlier release names its holds by the epoch. */

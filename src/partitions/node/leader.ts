@@ -22,7 +22,7 @@ import { makeHandOver, preferredLeaders } from "./balance.ts"
 import { carry } from "./courier.ts"
 import { clientAt, type Duty, type Node, persist } from "./duty.ts"
 import { confirmKey, registerKey, replaceKey } from "./keys.ts"
-import { copyAndCut, sweep } from "./split.ts"
+import { copyAndCut, problemOf, sweep } from "./split.ts"
 import { checkAtStart, credentialsOf } from "./startup.ts"
 
 interface Leading extends Duty {
@@ -87,7 +87,7 @@ function* tasksOf(duty: Leading, { own: owned, restoreIndex, state }: PartitionS
   if (split !== null) {
     const isCut = split.phase === "sweeping"
     const step: Task["run"] = isCut ? sweep(duty, split) : copyAndCut(duty, split)
-    const run = Effect.tapError(step, ({ message }) => own.Note({ progress: 0, problem: message }))
+    const run = Effect.tapError(step, (error) => own.Note({ progress: 0, problem: problemOf(split, error) }))
     // The target gets the partition keys when a copy begins. Before the first split, only a copy notes any.
     const keys = isCut || owned === undefined ? [] : samples.map((one) => JSON.stringify(Struct.omit(one, ["keys"])))
     yield { what: isCut ? "finish its split" : "split", given: [split.target.id, split.target.from, ...keys], run }

@@ -4,17 +4,19 @@
  *
  * @module
  */
-import { Array as Arr, Clock, Effect, Schedule, Stream } from "effect"
+import { Clock, Effect, Schedule, Stream } from "effect"
 import { cut } from "../../internal/cut.ts"
 import { knobs } from "../../internal/knobs.ts"
 import { messageOf } from "../../internal/messageOf.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { longRest, rest } from "../../internal/time/rest.ts"
-import { ownerOf, type Partition } from "../../model/Partition.ts"
+import { merge, ownerOf, type Partition } from "../../model/Partition.ts"
+import { OutcomeUnknown, Unavailable } from "../../replicated/client/errors.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import type { Transfer } from "../machine/Transfer.ts"
 import type { Split } from "../../replicated/wire/partitions.ts"
 import { PartitionRefused, Partitions } from "../contract.ts"
+import { ifMoved } from "../operator/survey.ts"
 import { abortSlowTransactions } from "../operator/transactions.ts"
 import type { Samples } from "../state.ts"
 import { clientAt, type Duty } from "./duty.ts"
@@ -135,27 +137,32 @@ const freezeUntilCut = Effect.fnUntraced(function* (duty: Duty, split: Split, fi
   }
 })
 
+const unheard = ({ number }: Partition, { message }: Error) =>
+  new PartitionRefused({
+    problem: `it must ask partition ${number} whether the new number is free: ${message}. That partition ${ifMoved}`,
+  })
+
 /**
- * Two splits may have begun at once, with new nodes that share a number. Each looks at the other partitions only after its own
+ * Two splits may have begun at once, with new nodes that share a number. Each asks all other partitions only after its own
  * log has the split, so at least one sees the other. The partition with the lower number waits until the other has given way.
  */
 const isNumberTaken = Effect.fnUntraced(function* (duty: Duty, target: Partition) {
-  const { directory, from } = duty.local.ownership.state
+  // Once it has begun to copy, a split goes on while a third partition is down.
+  if (duty.local.ownership.state.copiesTo === target.id) return false
   const isRival = (other?: Partition) => other?.number === target.number && other.id !== target.id
   const ask = (other: Partition) =>
     Effect.flatMap(clientAt(duty, other, Partitions.client), ({ Report }) => Report()).pipe(
-      // A split must go on while a third partition is down.
-      Effect.timeout("2 seconds"),
-      Effect.option,
+      Effect.mapError((error) => unheard(other, error)),
     )
-  const others = directory.filter((other) => other.from !== from)
-  while (true) {
-    const reports = Arr.getSomes(yield* Effect.forEach(others, ask, { concurrency: "unbounded" }))
+  for (;; yield* Effect.sleep("250 millis")) {
+    const { directory, from } = duty.local.ownership.state
+    const others = directory.filter((other) => other.from !== from)
+    const reports = yield* Effect.forEach(others, ask, { concurrency: "unbounded" })
     if (reports.some(({ directory }) => directory.some(isRival))) return true
     const rivals = reports.filter(({ split }) => isRival(split?.target))
-    if (rivals.length === 0) return false
     if (rivals.some(({ number }) => number < ownerOf(directory, from).number)) return true
-    yield* Effect.sleep("250 millis")
+    const hasAskedAll = reports.every((report) => merge(directory, report.directory).length === directory.length)
+    if (rivals.length === 0 && hasAskedAll) return false
   }
 })
 
@@ -166,6 +173,14 @@ const taken = ({ number }: Partition): string =>
 const samplesToRenew = ({ local }: Duty): Samples => {
   const { own, state: { samples } } = local.ownership
   return local.sample().filter(({ service }) => own === undefined || samples.some((one) => one.service === service))
+}
+
+/** What an operator reads when a step has failed. A split knows only the addresses with which it began. */
+export const problemOf = ({ phase, target }: Split, error: Error): string => {
+  if (!(error instanceof OutcomeUnknown || error instanceof Unavailable)) return error.message
+  return phase === "sweeping"
+    ? `${error.message}. Partition ${target.number} ${ifMoved}`
+    : `${error.message}. If some nodes have new addresses, give the split up with --undo, and begin it again`
 }
 
 /** Copies the moving buckets, and cuts. It undoes the split if the target refuses to take part. */

@@ -17,6 +17,18 @@ import { identify, reportOf } from "./splits.ts"
 
 const refuse = (problem: string) => new PartitionRefused({ problem: `nothing was resumed, because ${problem}` })
 
+/** The target of a split may have moved right after the cut, before its source could tell it. */
+const announceCuts = Effect.fnUntraced(function* (clients: ReadonlyArray<Client>) {
+  const reports = yield* Effect.forEach(clients, reportOf, { concurrency: "unbounded" })
+  for (const [client] of Arr.zip(clients, reports).filter(([, { mode }]) => mode === "spare")) {
+    const { id } = yield* identify(client)
+    const source = reports.find(({ directory, mode }) => mode === "serving" && directory.some((one) => one.id === id))
+    if (source === undefined) continue
+    const { Learn } = yield* Effect.provideService(Partitions.client, ReplicatedClient, client)
+    yield* Learn({ directory: source.directory })
+  }
+})
+
 const meet = Effect.fnUntraced(function* (client: Client) {
   const [cluster, report] = [yield* identify(client), yield* reportOf(client)]
   if (report.mode === "replaced") return yield* refuse(`cluster ${cluster.name} ${whyIdle.replaced}`)
@@ -61,7 +73,8 @@ const checkRanges = Effect.fnUntraced(function* (all: ReadonlyArray<Met>) {
     }
     if (end > start) {
       return yield* refuse(
-        `bucket ${start} has two owners: name each partition once, and use no backup from before a split`,
+        `bucket ${start} has two owners: name each partition once. If one is restored to before a split, ` +
+          "stop those that have split off since, and restore all partitions from one backup",
       )
     }
   }
@@ -149,6 +162,7 @@ export const lossInWords = ({ lost, repeated }: { readonly lost: number; readonl
 /** Takes a client of each partition, restored or not. */
 export const resume = Effect.fnUntraced(function* (clients: ReadonlyArray<Client>, acceptsLoss: boolean) {
   if (clients.length === 1) return yield* refuse("only one partition is named: name each, with spaces between them")
+  yield* announceCuts(clients)
   const all = (yield* Effect.forEach(clients, meet, { concurrency: "unbounded" })).sort((a, b) => a.from - b.from)
   yield* checkRanges(all)
   const restored = all.filter(({ mode }) => mode === "restored")

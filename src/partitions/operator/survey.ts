@@ -58,7 +58,8 @@ export const describeSplit = ({ phase, progress, target, to }: Split): string =>
     Math.floor(100 * progress)
   } %`
 
-const ifMoved = 'may have moved. If so, run "synod partitions resume" with the addresses of every partition'
+/** Completes "partition 1 …". */
+export const ifMoved = 'may have moved. If so, run "synod partitions resume" with the addresses of every partition'
 
 /** `undefined` if nothing shows that the cluster is a partition. */
 export const summaryOf = ({ entry, nodes }: Surveyed): Summary | undefined => {
