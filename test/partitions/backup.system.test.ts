@@ -138,14 +138,23 @@ const notesInState = Effect.fnUntraced(function* (state: string, { flags }: Node
   return err
 })
 
+const readinessOf = ({ address }: Node) =>
+  Effect.promise(async () => {
+    const response = await fetch(`http://${address}/ready`)
+    return `${response.status} ${await response.text()}`
+  })
+
 scenario("a partition that a restore has replaced takes no write when its nodes come back", function* () {
   const [[zero, one], set] = [yield* startTwo, newPath()]
   yield* Effect.andThen(succeed("backup", set, ...zero.flags), one.stop)
   const next = yield* restore(set, 1)
+  expect(yield* until(readinessOf(next), (said) => said.startsWith("200"))).toMatch(/operator only.*resume/)
   expect((yield* resume([zero, next], "--accept-loss")).code).toBe(0)
   const old = yield* one.startAgain([purses()])
   expect((yield* Effect.flip(old(fourth).Add({ amount: 1 }))).message).toContain("stop its nodes for good")
   expect(yield* notesInState("replaced", one)).toContain("stop its nodes for good")
+  expect(yield* readinessOf(one)).toMatch(/^503 this partition was replaced/)
+  expect(yield* readinessOf(next)).toBe("200 ready\n")
   const row = JSON.stringify({ actor: fourth, balance: 1 })
   expect((yield* synod("rows", "put", "Purse.actors", row, ...one.flags)).err).toContain("stop its nodes for good")
   expect((yield* resume([zero, one], "--accept-loss")).err).toContain("stop its nodes for good")

@@ -80,6 +80,7 @@ export const makeReplica: (
       isDeploying: () => parts.commonServices.isDeploying,
       fitsData: () => parts.compatibility.fitsData && parts.partition?.fitsProgram !== false,
       isUnconfirmed: () => parts.obstacle !== undefined || core.machine.ownership?.isChecking === true,
+      partitionMode: () => core.machine.ownership?.own?.mode,
       identity: host?.identity,
       gauges: Gauges.make(core, () => clock.read()),
       applied: Effect.sync(() => applier.end),

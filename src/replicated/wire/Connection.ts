@@ -6,6 +6,7 @@
 import type { Effect } from "effect"
 import type { Identity } from "../../model/Identity.ts"
 import type { Request, Response } from "./messages.ts"
+import type { Mode } from "./partitions.ts"
 
 /** A client's connection to a replica. */
 export interface Connection {
@@ -48,6 +49,8 @@ export interface ReplicaService {
   readonly fitsData?: (() => boolean) | undefined
   /** Whether it serves nobody, because its peers have not confirmed its results, or it still checks its partition. */
   readonly isUnconfirmed?: (() => boolean) | undefined
+  /** Whether its partition serves. It is `undefined` for the only one. */
+  readonly partitionMode?: (() => Mode | undefined) | undefined
   /** Sets the gauges of its services, in the caller's registry of metrics. */
   readonly gauges?: Effect.Effect<void> | undefined
   /** The version of a service's stored data at this replica. It waits up to 20 seconds for one above `after`. */

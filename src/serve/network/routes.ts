@@ -8,6 +8,7 @@ import { lazy } from "../../internal/lazy.ts"
 import * as View from "../../model/View.ts"
 import type { ReplicatedLogService } from "../../protocols/ReplicatedLog.ts"
 import type { ReplicaService } from "../../replicated/mod.ts"
+import { type Mode, whyIdle } from "../../replicated/wire/partitions.ts"
 import * as ConsoleRoute from "../console/route.ts"
 import { NodeIdentity, removal } from "../membership/Members.ts"
 
@@ -73,6 +74,17 @@ const reaches = ({ applied = Effect.succeed(Infinity) }: ReplicaService, end: nu
   })
 
 /**
+ * A spare or a restored partition serves no client, but the command that changes that may have to pass a balancer. That leads to no other
+ * nodes, so it would gain nothing by a 503. It may well lead to both a replaced partition and its successor.
+ */
+const readinessOf = (mode: Mode = "serving"): Response => {
+  if (mode === "serving") return text("ready\n")
+  return mode === "replaced"
+    ? text(`this partition ${whyIdle[mode]}\n`, 503)
+    : text(`ready for an operator only: this partition ${whyIdle[mode]}\n`)
+}
+
+/**
  * Answers these paths, and passes all other requests to the author's routes or to `services`.
  *
  * - `/health` is 200 while the node runs.
@@ -119,7 +131,7 @@ export const routes = (
         if (replica.isUnconfirmed?.()) return text("this node does not serve yet: synod status says why\n", 503)
         return replica.fitsData?.() === false
           ? text("this node's program does not fit its data: synod status says why\n", 503)
-          : text("ready\n")
+          : readinessOf(replica.partitionMode?.())
       }
       case "/metrics":
         return text(await run(metrics), 200, "text/plain; version=0.0.4; charset=utf-8")
