@@ -1,9 +1,9 @@
 /** What an operator does to several partitions at once. Afterwards every actor is reachable, or the command has refused. */
 import process from "node:process"
-import { Effect, Fiber, Schema } from "effect"
+import { Array as Arr, Effect, Fiber, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { expect } from "vitest"
-import { Actor, Migration, Transaction } from "@synod/synod"
+import { Actor, Migration, ReplicatedClient, Transaction } from "@synod/synod"
 import { TestCluster } from "@synod/synod/testing"
 import { awaitSplit, beginSplit, reportOf } from "../../src/partitions/operator/splits.ts"
 import { temporaryDirectory } from "../cli/program.ts"
@@ -20,7 +20,7 @@ import {
   synod,
   until,
 } from "./deployment.ts"
-import { Account, accounts, at, first, fourth, inCluster, report, second } from "./fixture.ts"
+import { Account, accounts, at, crashAll, first, fourth, inCluster, report, second } from "./fixture.ts"
 
 scenario("of two splits whose new nodes share a number, one is undone", function* () {
   const sources = yield* startTwo
@@ -159,6 +159,15 @@ inCluster("the partitionKey of a canary that has stored nothing binds nobody", f
   yield* Effect.forEach([0, 1], fixed.deployTo)
   expect([yield* fixed.join(first, "hall"), yield* fixed.join(fourth, "hall")]).toEqual([1, 1])
   yield* TestCluster.split
+}, { partitions: 2 })
+
+inCluster("a node that is about to take another partitionKey does not warn that this is impossible", function* () {
+  yield* Effect.forEach([0, 1], roomsBy("team").deployTo)
+  yield* at(1, crashAll)
+  yield* roomsBy("name").deployTo(0)
+  const statuses = Arr.getSuccesses((yield* (yield* ReplicatedClient).status).map(({ status }) => status))
+  const warnings = Arr.dedupe(statuses.flatMap(({ warnings }) => warnings))
+  expect(warnings).toEqual([expect.stringContaining('serves "Room" once the others agree')])
 }, { partitions: 2 })
 
 inCluster("a partition without such actors takes no other partitionKey while another has some", function* () {

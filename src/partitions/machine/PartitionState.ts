@@ -22,7 +22,7 @@ import { acceptLetters, Sender } from "../letters.ts"
 import type { Samples, State } from "../state.ts"
 import { checkPlacement } from "./checkPlacement.ts"
 import { effectsOf } from "./effects.ts"
-import { mayBeDoubled, misplacementOf, type Records, sampleOf } from "./fit.ts"
+import { mayBeDoubled, mayReplace, misplacementOf, type Records, sampleOf } from "./fit.ts"
 
 const pause = (why: string): Obstacle => ({ why, isLasting: false, isPause: true })
 
@@ -137,12 +137,15 @@ export class PartitionState implements Ownership {
     return misfit === unsampled ? undefined : misfit?.why
   }
 
-  warningsOf(services: ReadonlyArray<Compiled>): ReadonlyArray<string> {
-    if (this.own?.mode === "replaced") return [`this partition ${Wire.whyIdle.replaced}`]
-    return services.flatMap((service) => {
+  warningsOf(machine: Installed): ReadonlyArray<string> {
+    const { own, state: { samples } } = this
+    if (own === undefined) return []
+    if (own.mode === "replaced") return [`this partition ${Wire.whyIdle.replaced}`]
+    return Array.from(machine.services.values()).flatMap(({ service }) => {
+      if (mayReplace(service, samples, machine, machine.records)) return [unconfirmed(service)]
       const why = this.whyUnplaced(service)
       if (why !== undefined) return [why]
-      return this.own !== undefined && mayBeDoubled(service, this.state.samples) ? [doubled(service)] : []
+      return mayBeDoubled(service, samples) ? [doubled(service)] : []
     })
   }
 

@@ -19,7 +19,8 @@ import { clientAt, type Duty } from "./duty.ts"
 type Sample = Samples[number]
 
 const refuse = (problem: string) => new PartitionRefused({ problem })
-const differs = ({ number }: Partition) => refuse(`partition ${number} has another one`)
+const differs = ({ number }: Partition) =>
+  refuse(`partition ${number} has another one. That passes once it runs this version too, unless it has such actors`)
 
 const sampleIn = (samples: Samples, name: string): Sample | undefined => samples.find(({ service }) => service === name)
 

@@ -75,7 +75,7 @@ export interface Ownership {
   suspendsUpkeep(service: Compiled): boolean
   /** What a call of the owner changes elsewhere if it succeeds. Throws if it must not run. */
   effectsOf(call: Call, machine: Machine, records: ReadonlyMap<string, { readonly data: Data }>): Effects
-  warningsOf(services: ReadonlyArray<Compiled>): ReadonlyArray<string>
+  warningsOf(machine: Installed): ReadonlyArray<string>
   statusOf(machine: Machine): Status["partition"]
   /** For `preflight`. It reads all rows of the service. */
   inspect(machine: Installed, service: Compiled): Work<ReadonlyArray<Misfit>>

@@ -130,7 +130,7 @@ export class Compatibility {
     return [
       ...lacking.map((name) => `this version lacks the service "${name}", whose data it keeps`),
       ...this.incompatibilities,
-      ...machine.ownership?.warningsOf(Array.from(machine.services.values(), ({ service }) => service)) ?? [],
+      ...machine.ownership?.warningsOf(machine) ?? [],
       ...this.pauses,
     ]
   }
