@@ -73,18 +73,20 @@ interface InitialState {
 }
 
 /** Turns a backup into the state of a new cluster. */
-const stateOf = Effect.fnUntraced(function* ({ kept, node }: Backup, protocol: string, known: Protocols.Protocols) {
-  const disk = yield* ViewsDisk.make(known, node)
-  const { dropped, state } = restored(kept.state)
-  const writes = yield* Effect.orDie(disk.found({ ...kept, state }, protocol))
-  return { protocol, writes, snapshotEnd: state.snapshot.end, logEnd: state.chosen, dropped } satisfies InitialState
-})
+export const stateOf = Effect.fnUntraced(
+  function* ({ kept, node }: Backup, protocol: string, known: Protocols.Protocols) {
+    const disk = yield* ViewsDisk.make(known, node)
+    const { dropped, state } = restored(kept.state)
+    const writes = yield* Effect.orDie(disk.found({ ...kept, state }, protocol))
+    return { protocol, writes, snapshotEnd: state.snapshot.end, logEnd: state.chosen, dropped } satisfies InitialState
+  },
+)
 
 /** The disk to create. */
 type Target = Pick<Options, "cluster" | "directory" | "node">
 
 /** A short checksum of the restored contents. */
-const digest = (writes: ReadonlyArray<Write>): string => {
+export const digest = (writes: ReadonlyArray<Write>): string => {
   // Entry by entry, because all of them may not fit into one string.
   const pieces = writes.flatMap<unknown>((write) =>
     write._tag === "SetCell" ? [write] : [{ ...write, writes: [] }, ...write.writes]

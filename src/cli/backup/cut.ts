@@ -4,6 +4,7 @@
  * @module
  */
 import { Array as Arr, Effect, Latch, Schedule } from "effect"
+import { Entropy } from "../../model/Entropy.ts"
 import type { Partition } from "../../model/Partition.ts"
 import { each } from "../../replicated/client/partitions/each.ts"
 import { Partitions } from "../../partitions/contract.ts"
@@ -19,6 +20,8 @@ const [attempts, firstHoldMs] = [4, 4000]
 const together = { concurrency: "unbounded" } as const
 
 type Download<A, R> = (source: Source, options: DownloadOptions, partition: Partition) => Effect.Effect<A, Error, R>
+
+const newId = Entropy.useSync((random) => `${random.nextIntUnsafe()}/${random.nextIntUnsafe()}`)
 
 const naming = ({ number }: Partition) =>
   Effect.mapError(({ message }: Error) => new NoBackup({ problem: `partition ${number}: ${message}` }))
@@ -59,7 +62,8 @@ const attempt = Effect.fnUntraced(function* <A, R>(access: ClusterAccess, downlo
     const begun = yield* Latch.make()
     return { begun, run: naming(partition)(download(source, { ...access, authority, onBegun: begun.open }, partition)) }
   }, (effect, partition) => naming(partition)(effect))
-  const [partitions, backup] = [yield* allPartitions, crypto.randomUUID()]
+  const partitions = yield* allPartitions
+  const backup = yield* newId
   const downloads = yield* Effect.forEach(partitions, prepare, together)
   const holds = yield* Effect.forEach(partitions, (partition) => hold(partition, backup, forMs), together)
   const { length } = yield* each(() => awaitTransactions(forMs))
