@@ -51,7 +51,7 @@ export type { Catalog, ServiceVersion } from "./wire/Status.ts"
 export type { Checkpoint, Digests, Divergence, ServiceDigest } from "./wire/Status.ts"
 export type { Exit } from "./wire/calls.ts"
 export type { Progress, Status, TableSize } from "./wire/Status.ts"
-export type { Moved } from "./wire/partitions.ts"
+export type { Mode as PartitionMode, Moved } from "./wire/partitions.ts"
 export type { Position } from "./wire/watches.ts"
 export type { TopicRange, Topics } from "./wire/watches.ts"
 export type {
