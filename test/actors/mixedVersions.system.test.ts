@@ -1,4 +1,4 @@
-/** Who leads, and what callers are told, while a migration waits or cannot begin. */
+/** The choice of a leader, and the errors of callers, while a migration waits or cannot begin. */
 import { expect, it } from "@effect/vitest"
 import { Effect, References, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"

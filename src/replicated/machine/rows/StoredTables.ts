@@ -146,7 +146,7 @@ const lengthOf = (rows: Rows): number =>
 /** What a row takes in the heap besides its text, roughly. */
 const overhead = 128
 
-/** The least that a row counts for. A collection of garbage takes time for each row, however short. */
+/** The least that a row counts for. The garbage collector spends time on each row, however short. */
 const minLength = 512
 
 /** The largest tables in the heap, until the others have at most this length together. Tiny ones would gain nothing. */

@@ -58,7 +58,7 @@ const slowLength = 2 ** 19
 /** A follower must read each row that a run removes from the disk. That costs about as much as this many characters of the log. */
 const removalLength = 512
 
-/** The nodes do that work only after the batch. So a full slice of due rows gives way to others for twice as long as it takes. */
+/** Followers read those rows after the batch. So a full slice of due rows gives way to others for twice the time of those reads. */
 const givingWayMsPerRemoval = 2 * slowMs * removalLength / slowLength
 
 /** The slices of calls and of due rows together. */
