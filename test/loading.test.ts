@@ -58,6 +58,11 @@ it("synod kv loads no server and no test tool", () => {
   expect([...loaded(server), ...loaded(/^src\/testing\//)]).toEqual([])
 })
 
+it("synod kv loads no service but the key-value store", () => {
+  const loaded = loadedBy("src/cli/main.ts", "src/cli/command.ts", "src/cli/kv.ts")
+  expect(loaded(/^src\/services\/.*\/service\.ts$|LockServer|Election/)).toEqual([])
+})
+
 it("a node loads a server, but no test tool and no native package", () => {
   const loaded = loadedBy("src/mod.ts", "src/cli/main.ts", "src/cli/serve.ts", "src/serve/mod.ts")
   expect(loaded(server)).toContain("src/storage/sqlite/Directory.ts")

@@ -36,6 +36,7 @@ import { noPartitions } from "../partitions/contract.ts"
 import { ViewService } from "../services/view/mod.ts"
 import * as Application from "./Application.ts"
 import { ByzantineModule } from "./byzantine/module.ts"
+import { problemWithServices } from "./listedServices.ts"
 import { NodeIdentity } from "./membership/Members.ts"
 import { ServerNetwork } from "./network/ServerNetwork.ts"
 import * as Node from "./node.ts"
@@ -178,7 +179,7 @@ const problemWith = (options: Options): string | undefined => {
   const problem = problemWithOptions("Server.layer", options, forms, "all")
   if (problem !== undefined) return problem
   if (!Predicate.isObject(options.settings)) return `the option "settings" must be an object, such as { node: "a", … }`
-  return Services.problemWithServices(options.services ?? []) ?? Application.problemWith(options)
+  return problemWithServices(options.services ?? []) ?? Application.problemWith(options)
 }
 
 const make = Effect.fnUntraced(

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Context, Predicate } from "effect"
+import { Context } from "effect"
 import { placementOf } from "../replicated/machine/service/Placement.ts"
 import type { ReplicatedService } from "../replicated/mod.ts"
 import { Election } from "../services/election/mod.ts"
@@ -37,19 +37,6 @@ export const including = (own: Services): Services => [
 
 /** Whether a program with these services can have partitions. */
 export const hasActors = (services: Services): boolean => services.some(placementOf)
-
-/** What is wrong with a program's list of services, and the cure. Deno and Node run a program without a type check. */
-export const problemWithServices = (services: ReadonlyArray<unknown>): string | undefined => {
-  const at = Array.from(services).findIndex((service) => !Predicate.hasProperty(service, "handlers"))
-  if (at === -1) return undefined
-  const item = services[at]
-  if (!Predicate.hasProperty(item, "rpcs") || !Predicate.hasProperty(item, "name")) {
-    return `item ${at + 1} of "services" is not a service: list results of Actor.implement or ReplicatedService.make`
-  }
-  const maker = Predicate.isTagged(item, "Actor") ? "Actor" : "ReplicatedService"
-  return `"services" lists the contract "${item.name}", which has no handlers: ` +
-    `list the result of ${maker}.implement(${item.name}, …) in its place`
-}
 
 /** All services of this node. Default: the built-in ones. */
 export const NodeServices: Context.Reference<Services> = Context.Reference<Services>(

@@ -2,7 +2,8 @@
 import { expect, it } from "@effect/vitest"
 import { ReplicatedService } from "@synod/synod"
 import { Counter, CounterServer } from "../../examples/actors/counter.ts"
-import { builtIn, problemWithServices } from "../../src/serve/services.ts"
+import { problemWithServices } from "../../src/serve/listedServices.ts"
+import { builtIn } from "../../src/serve/services.ts"
 
 it("a contract in place of its implementation is refused, with the cure", () => {
   expect(problemWithServices([...builtIn, CounterServer])).toBeUndefined()
