@@ -87,6 +87,7 @@ it.each<readonly [Schema.Top, object, RegExp]>([
   [Loan, { key: "title", dueDate: "until" }, /the index "dueDate" names "until"/],
   [Loan, { key: [] }, /must be the name of a field, a list of such names, or a function/],
   [Loan, {}, /the key of a table must be/],
+  [Loan, { key: "title", due: "" }, /the index "due" names "", which is no field/],
   [Book, { key: "id" }, /names "id", which is no field: use isbn or a function/],
   [Schema.String, { key: "length" }, /names "length", which is no field: use a function/],
 ])("%#: refuses a name that is no field", (row, options, why) => {

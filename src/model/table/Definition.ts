@@ -150,7 +150,9 @@ export class Definition {
     this.options = options
     this.isProtected = options.protected === true
     this.keyOf = (row) => checked(ownKeyOf(row), "the key of a row")
-    const due = dueIndexes.flatMap((name) => options[name] ? [dueIndexOf(name, ofIndex(name, options[name]))] : [])
+    const due = dueIndexes.flatMap((name) =>
+      options[name] === undefined ? [] : [dueIndexOf(name, ofIndex(name, options[name]))]
+    )
     this.indexes = [...named, ...due]
     this.dueIndexes = dueIndexes.filter((name) => options[name] !== undefined)
     this.weightOf = (row) => whole(weight(row))
