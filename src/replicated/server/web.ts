@@ -20,6 +20,7 @@ import {
   type HeaderFields,
   retryOfEventSource,
 } from "../wire/http.ts"
+import { blank } from "../wire/problem.ts"
 
 const hasNoBody = new Set(["GET", "HEAD"])
 
@@ -188,7 +189,7 @@ export const setHeaders = (outgoing: ServerResponse, headers: HeaderFields): voi
 
 /** A problem (RFC 9457) in the format of the API. The connection ends with it. */
 const problemOf = (status: number, detail: string) => {
-  const body = JSON.stringify({ type: "about:blank", title: STATUS_CODES[status], status, detail })
+  const body = JSON.stringify(blank(status, detail))
   return { body, headers: { connection: "close", "content-type": "application/problem+json" } }
 }
 

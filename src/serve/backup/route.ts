@@ -3,7 +3,6 @@
  *
  * @module
  */
-import { STATUS_CODES } from "node:http"
 import { type Cause, Clock, Effect, Option, Schedule, Stream } from "effect"
 import { invariant } from "../../internal/invariant.ts"
 import { rest } from "../../internal/time/rest.ts"
@@ -11,6 +10,7 @@ import type { Attachment, RowStores } from "../../model/RowStore.ts"
 import { Slot } from "../../model/Slot.ts"
 import type { Decided } from "../../protocols/log/Engine.ts"
 import type { NodeFailed, NotConfirmed, ReplicatedLogService } from "../../protocols/ReplicatedLog.ts"
+import { blank } from "../../replicated/wire/problem.ts"
 import { Storage } from "../../storage/Storage.ts"
 import { type Captured, encode, maxCaptureMs, type Origin, path, snapshotPath } from "./format.ts"
 
@@ -87,7 +87,7 @@ const captureState = Effect.fnUntraced(function* (log: ReplicatedLogService, sna
 export type Handler = (request: Request, guest?: string) => Promise<Response>
 
 export const problem = (status: number, detail: string, headers: Readonly<Record<string, string>>): Response =>
-  Response.json({ type: "about:blank", title: STATUS_CODES[status], status, detail }, {
+  Response.json(blank(status, detail), {
     status,
     headers: { "content-type": "application/problem+json", ...headers },
   })

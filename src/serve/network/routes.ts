@@ -9,6 +9,7 @@ import * as View from "../../model/View.ts"
 import type { ReplicatedLogService } from "../../protocols/ReplicatedLog.ts"
 import type { ReplicaService } from "../../replicated/mod.ts"
 import { type Mode, whyIdle } from "../../replicated/wire/partitions.ts"
+import { blank } from "../../replicated/wire/problem.ts"
 import * as ConsoleRoute from "../console/route.ts"
 import { NodeIdentity, removal } from "../membership/Members.ts"
 
@@ -58,7 +59,7 @@ const text = (body: string, status = 200, type = "text/plain; charset=utf-8"): R
 /** The answer to a request that names another node, on a route that the port does not forward. */
 const notForwarded = (): Response => {
   const detail = `this route is not forwarded: remove the parameter "node", or use that node's own address`
-  const problem = { type: "about:blank", title: "Misdirected Request", status: 421, detail }
+  const problem = blank(421, detail)
   return text(JSON.stringify(problem), problem.status, "application/problem+json")
 }
 

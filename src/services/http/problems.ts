@@ -3,14 +3,12 @@
  *
  * @module
  */
-import { STATUS_CODES } from "node:http"
 import { Schema, SchemaTransformation } from "effect"
 import * as HttpApiSchema from "effect/http-api/HttpApiSchema"
 import * as HttpServerResponse from "effect/http/HttpServerResponse"
 import * as ProblemDetails from "effect/http/ProblemDetails"
 import { ChangeRefused } from "../../model/Reconfiguration.ts"
 import * as client from "../../replicated/client/errors.ts"
-import type { RejectionCode } from "../../replicated/wire/messages.ts"
 import { RowsRefused, statuses } from "../../replicated/wire/rows.ts"
 import { LeaseLost } from "../claims/handlers.ts"
 import { CompareFailed, KeyWrittenTwice, LeaseNotFound } from "../keyvalue/model.ts"
@@ -141,12 +139,3 @@ export const clusterResponseOf = (error: client.CallError): HttpServerResponse.H
   const response = ProblemDetails.toResponse(clusterProblemOf(error))
   return response.status === noRoomStatus ? HttpServerResponse.setHeader(response, "retry-after", "1") : response
 }
-
-/** A problem that has no type beyond its status. Where that does not tell its kind, it has the code that the replicas would give. */
-export const blank = (status: number, detail: string, code?: RejectionCode): ProblemDetails.ProblemDetails => ({
-  type: ProblemDetails.blankType,
-  title: String(STATUS_CODES[status]),
-  status,
-  detail,
-  ...code && { code },
-})

@@ -25,6 +25,7 @@ import { type Finding, payloadChecksOf } from "../../replicated/replica/turns/Pa
 import type { DirectResponse, HeaderFields } from "../../replicated/wire/http.ts"
 import { maxDepth } from "../../replicated/wire/limits.ts"
 import type * as messages from "../../replicated/wire/messages.ts"
+import { blank } from "../../replicated/wire/problem.ts"
 import { actorsRoot, formOf, keyIn, segmentsOf } from "./actors.ts"
 import { compacted, EventId, eventIdOf, type Part, respond, startTimeout } from "./events.ts"
 import {
@@ -40,7 +41,7 @@ import {
 } from "./HttpService.ts"
 import { callWithKey, type Versions } from "./idempotency.ts"
 import * as LongJson from "./longJson.ts"
-import { blank, clusterProblemOf, clusterResponseOf } from "./problems.ts"
+import { clusterProblemOf, clusterResponseOf } from "./problems.ts"
 import { noJson, refusalOfBody, refusalOfHeaders } from "./refusals.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------

@@ -14,9 +14,9 @@ import { HttpServerRequest } from "effect/http/HttpServerRequest"
 import * as HttpServerResponse from "effect/http/HttpServerResponse"
 import * as ProblemDetails from "effect/http/ProblemDetails"
 import { type HeaderFields, retryOfEventSource } from "../../replicated/wire/http.ts"
+import { blank } from "../../replicated/wire/problem.ts"
 import { actorsRoot, otherKeys } from "./actors.ts"
 import { problemWithKey } from "./idempotency.ts"
-import { blank } from "./problems.ts"
 
 /** A run of percent-encoded bytes. It contains whole characters, even those of several bytes. */
 const encodedBytes = /(?:%[0-9a-f]{2})+/gi

@@ -27,9 +27,16 @@ const get = (url: string, headers: Record<string, string> = {}) =>
     return { status: response.status, text: await response.text() }
   })
 
+const codes: Record<number, string> = {
+  403: "Forbidden",
+  413: "TooLarge",
+  421: "MisdirectedRequest",
+  500: "InternalServerError",
+}
+
 /** The body of a refusal. */
 const problem = (status: number, title: string, detail: string): string =>
-  JSON.stringify({ type: "about:blank", title, status, detail })
+  JSON.stringify({ type: "about:blank", title, status, detail, code: codes[status] })
 
 it("a node answers 404 to a client of another protocol version", () =>
   run(Effect.gen(function* () {

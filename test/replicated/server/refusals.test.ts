@@ -16,8 +16,18 @@ import { serve } from "./fixture.ts"
 const a = NodeId.make("a")
 const httpOf = (url: string) => url.replace(/^ws/, "http")
 
+const codes: Record<number, string> = {
+  400: "BadRequest",
+  401: "Unauthorized",
+  403: "Forbidden",
+  404: "NotFound",
+  413: "TooLarge",
+  417: "ExpectationFailed",
+  431: "RequestHeaderFieldsTooLarge",
+}
+
 const problem = (status: number, title: string, detail: string): string =>
-  JSON.stringify({ type: "about:blank", title, status, detail })
+  JSON.stringify({ type: "about:blank", title, status, detail, code: codes[status] })
 
 /** Asks for a WebSocket with these headers, and returns the refusal. */
 const refusedWebSocket = (url: string, headers: Record<string, string>) =>

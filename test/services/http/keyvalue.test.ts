@@ -207,6 +207,7 @@ describe("the key-value store by HTTP", () => {
             title: "Unsupported Media Type",
             status: 415,
             detail: "send the body uncompressed, without the header content-encoding",
+            code: "UnsupportedMediaType",
           })
         }
         expect(yield* ask("GET /v1/kv/a")).toMatchObject({ status: 404 })
@@ -310,6 +311,7 @@ describe("the key-value store by HTTP", () => {
             status: 404,
             detail: "no endpoint has this method and path; /docs lists them all. " +
               'Within a key, write "/" as %2F, ";" as %3B, and "%" as %25',
+            code: "NotFound",
           },
         }
         for (
