@@ -136,6 +136,12 @@ export class PayloadMigrations {
     return new PayloadMigrations(this.steps, ["payload", "payload"])
   }
 
+  /** The names of the steps that a payload has yet to pass; none if a version with other steps has made it. */
+  pendingFor({ version }: Waiting): ReadonlyArray<string> {
+    const passed = this.versions.indexOf(version)
+    return passed < 0 ? [] : this.steps.slice(passed).map(({ name }) => name)
+  }
+
   /** The JSON of a payload in this version's form. Throws if a step fails, or if a version with other steps has made it. */
   read({ payload, version }: Waiting): Schema.Json {
     const { path, steps } = this

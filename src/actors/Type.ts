@@ -27,7 +27,7 @@ import { Renames } from "./deletion/Renames.ts"
 import { isReplayed } from "./replayed.ts"
 import * as StoredCallers from "./StoredCallers.ts"
 import { migrationsOfJob, type Worker } from "./jobs/Work.ts"
-import { type Draft, type Entry, type EntryKey, Outbox } from "./Outbox.ts"
+import { type Draft, type Entry, type EntryKey, isOfJob, Outbox } from "./Outbox.ts"
 import { migrationsOf, PayloadMigrations } from "./PayloadMigrations.ts"
 import { share, type Shared, type SharedTable, type StoredRow, type Wrapping, wrappingOf } from "./tables.ts"
 import type { StateIndexes } from "./types.ts"
@@ -173,8 +173,13 @@ export class Type {
     )
   }
 
-  /** The steps for the payload of a message or a timer. */
-  migrationsOf({ procedure, service }: Entry): PayloadMigrations {
+  /** The steps for the payload of a message, a timer or a job. */
+  migrationsOf(entry: Entry): PayloadMigrations {
+    const { procedure, service } = entry
+    if (isOfJob(entry)) {
+      const worker = this.jobs.get(procedure)
+      return (worker && migrationsOfJob(worker)) ?? noMigrations
+    }
     const rpc = this.receivers.get(service)?.rpcs.requests.get(procedure)
     return (rpc === undefined ? this.ofResults.get(procedure) : migrationsOf(rpc)) ?? noMigrations
   }

@@ -66,6 +66,18 @@ const checkNames = (name: string, { requests }: ReplicatedService.AnyContract["r
   throw new TypeError(`the actor "${name}" has a procedure "${taken}"; only Synod's own begin with "${Admin.reserved}"`)
 }
 
+const checkMigrations = (name: string, rpcs: ReplicatedService.AnyContract["rpcs"]): void => {
+  const { annotations = Context.empty(), requests } = rpcs
+  if (Context.get(annotations, PayloadMigrations.Migrations).length !== 0) {
+    throw new TypeError(
+      `the actor "${name}" has Actor.Migrations on its group, where they convert nothing; annotate the procedure that they are for`,
+    )
+  }
+  for (const [tag, { annotations }] of requests) {
+    PayloadMigrations.check(`the procedure "${name}.${tag}"`, Context.get(annotations, PayloadMigrations.Migrations))
+  }
+}
+
 const erased = (name: string, options: Options<ActorKey, Rpc.Any>): Contract => {
   const keys = new ActorKeys(name, options.key)
   const partitionKey = new PartitionKey(name, keys, options.partitionKey)
@@ -100,9 +112,7 @@ export const make = <Name extends string, Key, Rpcs extends Rpc.Any>(
     throw new TypeError(`the actor "${name}" needs the option "rpcs"; make it with RpcGroup.make`)
   }
   checkNames(name, options.rpcs)
-  for (const [tag, { annotations }] of options.rpcs.requests) {
-    PayloadMigrations.check(`the procedure "${name}.${tag}"`, Context.get(annotations, PayloadMigrations.Migrations))
-  }
+  checkMigrations(name, options.rpcs)
   const untyped: object = options
   // `ActorKeys` checks the key.
   const contract = erased(name, untyped as Options<ActorKey, Rpc.Any>)

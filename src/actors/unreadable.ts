@@ -119,6 +119,20 @@ export const describeAll = (receivers: Receivers, schemas: ProvidedByKey, system
   )
 }
 
+/** A note for each step and each procedure or job whose waiting payloads it will convert. */
+export const describeSteps = ({ migrationsOf }: Receivers, system: Channels): Iterable<string> => {
+  const counts = new Map<string, number>()
+  for (const entry of Iterable.appendAll(system.outbox, messagesIn(system))) {
+    for (const step of migrationsOf(entry).pendingFor(entry)) {
+      const subject = `the migration "${step}" of ${entry.service}.${entry.procedure}`
+      counts.set(subject, (counts.get(subject) ?? 0) + 1)
+    }
+  }
+  return counts.entries().map(([subject, count]) =>
+    `note: ${subject} will convert ${counted(count, "waiting payload")}`
+  )
+}
+
 /** A note on the entries that are set aside. They hold up nothing, but an operator may still want to retry them. */
 export const describeAside = (receivers: Receivers, { outbox }: Channels): ReadonlyArray<string> => {
   const faultOnRetry = (entry: Entry) =>

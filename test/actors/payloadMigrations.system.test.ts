@@ -154,18 +154,24 @@ inCluster("a worker stops an endless step of a job that was ready before the dep
     .toEqual([expect.stringContaining("the migrations of its payload were stopped")])
 }, { ...options, timeLimits: true })
 
-it("preflight passes waiting payloads through the steps", () => {
+it("preflight passes waiting payloads through the steps, and counts them", () => {
   const bench = new Bench(...first.services, Queues)
   for (const note of ["message", "timer", "job"]) {
     bench.call(bench.open(), "Till.Later", { key: "own", payload: { amount: 13, note } })
   }
-  const failuresWith = (...steps: ReadonlyArray<Migration.OfPayload>) => {
+  const findingsWith = (...steps: ReadonlyArray<Migration.OfPayload>) => {
     const source = { parts: bench.image, stores: new Stores(new MemoryEngine(Effect.void)) }
     const { findings } = finish(preflight([...versionWith(steps).services, Queues].map(compile), source, []))
-    return findings.filter(({ fails }) => fails).map(({ text }) => text)
+    return Object.groupBy(findings, ({ fails }) => fails ? "failures" : "notes")
   }
-  expect(failuresWith(toCents)).toEqual(Array(3).fill(expect.stringContaining('fails the migration "cents"')))
-  expect(failuresWith(toCents, toEuros)).toEqual([])
+  expect(findingsWith(toCents).failures?.map(({ text }) => text))
+    .toEqual(Array(3).fill(expect.stringContaining('fails the migration "cents"')))
+  expect(findingsWith(toCents, toEuros).failures).toBeUndefined()
+  expect(findingsWith(scaled("same", (amount) => amount)).notes?.map(({ text }) => text).sort()).toEqual([
+    'the migration "same" of Till.Charge will convert 1 waiting payload',
+    'the migration "same" of Till.Pay will convert 2 waiting payloads',
+  ])
+  expect(findingsWith()).toEqual({})
 })
 
 it("steps in the wrong list, with one name, or that reverse nothing are refused", () => {
@@ -173,6 +179,8 @@ it("steps in the wrong list, with one name, or that reverse nothing are refused"
   expect(() => versionWith([ofRows as never])).toThrow(/"Till.Pay".*does not come from Migration.payload/)
   expect(() => versionWith([toCents, toCents])).toThrow('two migrations are named "cents"')
   expect(() => versionWith([toEuros])).toThrow('reverses "cents", but no earlier step')
+  expect(() => Actor.make("Till", { rpcs: RpcGroup.make(Rpc.make("Pay")).annotate(Actor.Migrations, [toCents]) }))
+    .toThrow("has Actor.Migrations on its group")
   const Empty = Actor.make("Empty", { rpcs: RpcGroup.make() })
   expect(() => compile(Actor.implement(Empty, { handlers: {}, migrations: [toCents as never] })))
     .toThrow("list it with its procedure")

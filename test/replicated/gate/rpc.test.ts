@@ -2,6 +2,7 @@
 import { Cause, Effect, Exit, Schema, Tracer } from "effect"
 import { Rpc, RpcGroup, RpcMiddleware } from "effect/rpc"
 import { describe, expect, expectTypeOf } from "vitest"
+import { Internal, TimeLimit } from "@synod/synod"
 import { type CallError, ReadOnly, ReplicatedClient, ReplicatedService } from "../../../src/replicated/mod.ts"
 import { loggedTo } from "../../support/loggedTo.ts"
 import { replicaOn, world } from "../fixture.ts"
@@ -108,12 +109,16 @@ describe("a procedure", () => {
 })
 
 describe("a group", () => {
-  world("that is itself annotated as read-only gets a warning", (log) =>
+  world("that has the annotations of procedures gets a warning for each", (log) =>
     Effect.gen(function* () {
       const lines: Array<string> = []
-      const service = { ...Odd, rpcs: Odd.rpcs.annotate(ReadOnly, true) }
+      const service = {
+        ...Odd,
+        rpcs: Odd.rpcs.annotate(ReadOnly, true).annotate(Internal, true).annotate(TimeLimit, 9),
+      }
       yield* loggedTo(lines, replicaOn(log, { services: [service] }))
-      expect(lines.join()).toContain("use annotateRpcs")
+      expect(lines.flatMap((line) => /(\w+) annotates its group.*use annotateRpcs/.exec(line)?.[1] ?? []))
+        .toEqual(["Internal", "ReadOnly", "TimeLimit"])
     }))
 
   world("whose middleware is required for clients gives no client without it", (log) =>

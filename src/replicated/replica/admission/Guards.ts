@@ -9,7 +9,16 @@ import type * as RpcMiddleware from "effect/rpc/RpcMiddleware"
 import { messageOf } from "../../../internal/messageOf.ts"
 import { isKeyOfEffect } from "../../../internal/private/effect.ts"
 import * as ThrottledLog from "../../../internal/time/ThrottledLog.ts"
-import { accessOf, isTraced, propsOf, ReadOnly } from "../../machine/service/annotations.ts"
+import {
+  accessOf,
+  Internal,
+  isTraced,
+  NeedsToken,
+  NonTransactional,
+  propsOf,
+  ReadOnly,
+  TimeLimit,
+} from "../../machine/service/annotations.ts"
 import { watchOf } from "../../machine/service/Middleware.ts"
 import type * as Service from "../../machine/service/Service.ts"
 import { InvalidReplica, type Options } from "../options.ts"
@@ -134,17 +143,17 @@ export const make: (
   },
 )
 
-/** Warns of `ReadOnly` on a whole group. Such a service answers rightly, but its reads go through the log. */
-export const warnOfGroups = (services: ReadonlyArray<Service.Any>): Effect.Effect<void> =>
-  Effect.forEach(
-    services.filter(({ rpcs: { annotations = Context.empty() } }) => Context.get(annotations, ReadOnly)),
-    ({ name }) =>
-      Effect.logWarning(
-        `service "${name}": ReadOnly annotates its group, and so none of its procedures; use annotateRpcs in place of ` +
-          "annotate",
-      ),
-    { discard: true },
+const ofProcedures = { Internal, NeedsToken, NonTransactional, ReadOnly, TimeLimit }
+
+const misplacedIn = ({ name, rpcs: { annotations = Context.empty() } }: Service.Any): ReadonlyArray<string> =>
+  Object.entries(ofProcedures).filter(([, { key }]) => annotations.mapUnsafe.has(key)).map(([annotation]) =>
+    `service "${name}": ${annotation} annotates its group, and so none of its procedures; use annotateRpcs in place of ` +
+    "annotate"
   )
+
+/** Warns of a procedure's annotation on a whole group, where it has no effect. Released programs may have one there. */
+export const warnOfGroups = (services: ReadonlyArray<Service.Any>): Effect.Effect<void> =>
+  Effect.forEach(services.flatMap(misplacedIn), (warning) => Effect.logWarning(warning), { discard: true })
 
 /** Warns of open services whose watches pass only the middleware of their procedures, which rarely looks at topics. */
 export const warnOfWatches = (services: ReadonlyArray<Service.Any>): Effect.Effect<void> =>
