@@ -6,7 +6,8 @@ import { Migration, ReadOnly, ReplicatedService, Table } from "@synod/synod"
 import { within } from "../../../src/internal/time/timeLimit.ts"
 import { Timers } from "../../../src/internal/time/Timers.ts"
 import { noKeys, Row } from "../../../src/model/table/Rows.ts"
-import { RowLimits, withinProcessorTime } from "../../../src/replicated/machine/codec/RowLimits.ts"
+import { RowLimits } from "../../../src/replicated/machine/codec/RowLimits.ts"
+import { withinProcessorTime } from "../../../src/replicated/machine/codec/StepLimits.ts"
 import { watchdogOf } from "../../../src/replicated/replica/core.ts"
 import { Deployed } from "../Deployed.ts"
 import { elsewhere, TransactionBench } from "../transactions/TransactionBench.ts"
@@ -131,6 +132,19 @@ it("the rows after an endless one still share their limits", () => {
   )
   expect(results.filter(([, , result]) => Result.isFailure(result())).map(([key]) => key).toArray()).toEqual([-1])
   expect(limits).toBeLessThan(300)
+})
+
+it("a slow row stops one shared limit, however many slices it takes to reach that row", () => {
+  let runs = 0
+  const table = new RowLimits(watchdogOf(Timers.defaultValue()))
+  const rows = Array.from({ length: 20 }, (_, id) => [id, new Row(id, noKeys, 1, 0)] as const)
+  const steps = (key: unknown, row: Row) =>
+    table.run({ code: "slow", key: Number(key), row, run: () => key === 19 && ++runs === 1 ? bitsOf(-1) : 1 })
+  for (const [at] of rows) {
+    const [first] = table.map(rows.slice(at), steps)
+    expect([first![2](), table.isSuspect]).toEqual([1, false])
+  }
+  expect(runs).toBeLessThanOrEqual(2)
 })
 
 it("if all rows loop, the check of their table ends early, and their migration does not begin", () => {

@@ -2,69 +2,41 @@
  * Time limits for the code that reads the stored rows of a table: its migrations, its Schema, and the functions of its keys. A new
  * version meets old rows outside any handler, and an endless loop on one of them would hang every node.
  *
- * A *step* is one such piece of code on one row. Once it has overrun, it throws for that row, which then counts as refused.
  * A limit costs more than most steps. So many rows share one, and steps get their own only after that has stopped them.
+ * A row whose step has overrun counts as refused.
  *
  * @module
  */
-import { Option, Result } from "effect"
+import { Array as Arr, Option, Result } from "effect"
 import { Recent } from "../../../internal/Recent.ts"
 import type { Key } from "../../../model/table/Key.ts"
 import type { Row } from "../../../model/table/Rows.ts"
 import { bytesOf } from "../deploy/room.ts"
 import type { Watchdog } from "../run/slice.ts"
 import { digestOfRow } from "../stored/Stored.ts"
+import { type Step, StepLimits, type Values } from "./StepLimits.ts"
 
 /** The rows that share a limit, at most. No further one begins after `ms`. */
 const group = { rows: 256, length: 262_144, ms: 2, limitMs: 30 }
 
-/** A long row gets more time. */
-export const bytesPerMs = 1000
+/** How many slow rows of a table are remembered. */
+const maxSlowRows = 1024
 
-/** The tries of a step, after so many overruns in its table. A single short try could fall into a garbage collection. */
-export const triesAfter = (overruns: number): ReadonlyArray<number> =>
-  overruns === 0 ? [1000] : overruns < 4 ? [250] : [10, 25]
-
-const fading = 0.99
-
-/** How many overruns of a table are remembered. */
-const maxRemembered = 65_536
-
-/** On a busy machine, a function gets up to this many times its limit. */
-const maxStretch = 9
-
-/** Like `within`, but it tries again with more time if the process has had the processor for less than a third of the limit. */
-export const withinProcessorTime = <A>(watchdog: Watchdog, limitMs: number, run: () => A): Option.Option<A> => {
-  for (let stretch = 1;; stretch *= 3) {
-    let beginMs = Infinity
-    const result = watchdog.within(stretch * limitMs, () => {
-      beginMs = watchdog.processorMs()
-      return run()
-    })
-    if (Option.isSome(result) || stretch === maxStretch || watchdog.processorMs() - beginMs >= limitMs / 3) {
-      return result
-    }
-  }
-}
-
-/** The error of a step that has overrun. */
-export class EndlessStep extends Error {}
-
-interface Step<A> {
-  /** The code that it runs, in words. */
+interface OfRow {
   readonly code: string
   readonly key: Key
   readonly row: Row
-  readonly run: () => A
 }
+
+type RowStep<A> = OfRow & Step<A>
 
 type Entry = readonly [Key, Row]
 type Steps<A> = (key: Key, row: Row) => A
 
-const nameOf = ({ code, key, row }: Step<unknown>): string => JSON.stringify([code, key, digestOfRow(row, undefined)])
-
-const errorOf = ({ code }: Step<unknown>): Error =>
-  new EndlessStep(`takes too long in ${code}, and was stopped (look for an endless loop)`)
+const ofRows: Values<OfRow> = {
+  nameOf: ({ code, key, row }) => JSON.stringify([code, key, digestOfRow(row, undefined)]),
+  bytesOf: ({ row }) => bytesOf(row.stored),
+}
 
 function* groupsOf(entries: Iterable<Entry>): Generator<Array<Entry>> {
   let open: Array<Entry> = []
@@ -79,31 +51,38 @@ function* groupsOf(entries: Iterable<Entry>): Generator<Array<Entry>> {
   yield open
 }
 
-/** The results of the first rows; none if the very first is stopped. */
-const applyToSome = <A>(entries: ReadonlyArray<Entry>, steps: Steps<A>, { clock, within }: Watchdog): Map<Entry, A> => {
+/** Adds the results of the first rows. Returns false if it is stopped. */
+const applyToSome = <A>(
+  entries: ReadonlyArray<Entry>,
+  steps: Steps<A>,
+  { clock, within }: Watchdog,
+  results: Map<Entry, A>,
+): boolean => {
   const stopMs = clock() + group.limitMs
-  const results = new Map<Entry, A>()
-  within(group.limitMs, () => {
-    const untilMs = clock() + group.ms
-    for (const entry of entries) {
-      const result = steps(...entry)
-      const nowMs = clock()
-      // Native code may have turned the stop into an error.
-      if (nowMs < stopMs) results.set(entry, result)
-      if (nowMs >= untilMs) return
-    }
-  })
-  return results
+  return Option.contains(
+    within(group.limitMs, () => {
+      const untilMs = clock() + group.ms
+      for (const entry of entries) {
+        const result = steps(...entry)
+        const nowMs = clock()
+        // Native code may have turned the stop into an error.
+        if (nowMs >= stopMs) return false
+        results.set(entry, result)
+        if (nowMs >= untilMs) break
+      }
+      return true
+    }),
+    true,
+  )
 }
 
 /** The limits of one table at one node. Without a watchdog, it stops nothing. */
 export class RowLimits {
-  private overruns = 0
-  /** About the longest that a step has taken lately, under a limit of its own. */
-  private usualMs = 0
-  private readonly endless = new Recent<true>(maxRemembered)
+  private readonly steps = new StepLimits(ofRows)
+  /** The keys of the rows at which a shared limit has run out, as JSON. */
+  private slowRows: Recent<true> | undefined
   /** A stop skips `finally`, so it leaves its step here. */
-  private underWay: Step<unknown> | undefined
+  private underWay: RowStep<unknown> | undefined
   /** Whether the latest row was too slow to share a limit. The next one may be like it. */
   private wasSlow = false
   private limitsEachStep = false
@@ -114,7 +93,7 @@ export class RowLimits {
   }
 
   get hasOverruns(): boolean {
-    return this.overruns > 0
+    return this.steps.hasOverruns
   }
 
   /** Whether any row may be endless, so that work which can wait should leave the rows alone. */
@@ -123,10 +102,10 @@ export class RowLimits {
   }
 
   /** Runs a step. Unless this is within `map` or `stepByStep`, the caller must have a time limit. */
-  run<A>(step: Step<A>): A {
+  run<A>(step: RowStep<A>): A {
     if (this.watchdog === undefined) return step.run()
-    if (this.hasOverruns && this.endless.get(nameOf(step))) throw errorOf(step)
-    if (this.limitsEachStep) return this.runAlone(step, this.watchdog)
+    this.steps.check(step)
+    if (this.limitsEachStep) return this.steps.run(step, this.watchdog)
     try {
       this.underWay = step
       return step.run()
@@ -140,7 +119,7 @@ export class RowLimits {
     const { underWay, watchdog } = this
     this.underWay = undefined
     // Its next reader gets the same error.
-    if (underWay && watchdog) Result.try(() => this.runAlone(underWay, watchdog))
+    if (underWay && watchdog) Result.try(() => this.steps.run(underWay, watchdog))
   }
 
   /**
@@ -175,7 +154,7 @@ export class RowLimits {
   ): Generator<readonly [Key, Row, () => A]> {
     let ahead = new Map<Entry, A>()
     const resultOf = (entry: Entry, at: number): A => {
-      if (!ahead.has(entry) && !this.wasSlow) ahead = applyToSome(entries.slice(at), steps, watchdog)
+      if (!ahead.has(entry) && !this.wasSlow) ahead = this.lookAhead(entries.slice(at), steps, watchdog)
       const beginMs = watchdog.clock()
       const result = ahead.get(entry) ?? this.stepByStep(() => steps(...entry))
       this.wasSlow = watchdog.clock() - beginMs >= group.limitMs
@@ -184,18 +163,17 @@ export class RowLimits {
     for (const [at, entry] of entries.entries()) yield [entry[0], entry[1], () => resultOf(entry, at)]
   }
 
-  private runAlone<A>(step: Step<A>, watchdog: Watchdog): A {
-    const extraMs = 2 * this.usualMs + bytesOf(step.row.stored) / bytesPerMs
-    for (const limitMs of triesAfter(this.overruns)) {
-      const beginMs = watchdog.clock()
-      const result = withinProcessorTime(watchdog, limitMs + extraMs, step.run)
-      if (Option.isNone(result)) continue
-      this.usualMs = Math.max(watchdog.clock() - beginMs, fading * this.usualMs)
-      return result.value
-    }
-    this.overruns++
-    this.endless.set(nameOf(step), true)
-    throw errorOf(step)
+  /** The results of the first rows. It ends before a row that is known to be slow, and notes the one that it is stopped in. */
+  private lookAhead<A>(entries: ReadonlyArray<Entry>, steps: Steps<A>, watchdog: Watchdog): Map<Entry, A> {
+    const { slowRows } = this
+    const some = slowRows ? Arr.takeWhile(entries, ([key]) => !slowRows.get(JSON.stringify(key))) : entries
+    const results = new Map<Entry, A>()
+    if (some.length === 0 || applyToSome(some, steps, watchdog, results)) return results
+    // That row is judged in its turn.
+    this.underWay = undefined
+    const [key] = some[results.size] ?? []
+    if (key !== undefined) (this.slowRows ??= new Recent(maxSlowRows)).set(JSON.stringify(key), true)
+    return results
   }
 }
 

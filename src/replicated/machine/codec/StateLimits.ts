@@ -7,7 +7,8 @@
 import { Option } from "effect"
 import { memoize } from "effect/Function"
 import type { Watchdog } from "../run/slice.ts"
-import { bytesPerMs, RowLimits, triesAfter, withinProcessorTime } from "./RowLimits.ts"
+import { RowLimits } from "./RowLimits.ts"
+import { bytesPerMs, triesAfter, withinProcessorTime } from "./StepLimits.ts"
 
 /** The first try of a load. Its samples of rows must not get the time of a whole state. */
 const firstTryMs = 500

@@ -22,7 +22,8 @@ import { diff } from "../stored/Patch.ts"
 import { fieldOf, isFields, isRows, untransformed } from "../stored/Stored.ts"
 import { type Codec, type Context, expect, faultOf, mustRecheck, type Pair, storeAt, type Whole } from "./Codec.ts"
 import { allFunctions, indexInWords, Placement, type RunStep } from "./Placement.ts"
-import { EndlessStep, noRowLimits, type RowLimits } from "./RowLimits.ts"
+import { noRowLimits, type RowLimits } from "./RowLimits.ts"
+import { EndlessStep } from "./StepLimits.ts"
 
 /** The size of a sample. */
 const sampledRows = 256
