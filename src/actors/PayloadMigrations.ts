@@ -6,16 +6,19 @@
  *
  * @module
  */
-import { Cause, Context, Exit, Option, Predicate, Record, Schema } from "effect"
+import { Cause, Context, Duration, Exit, Option, Predicate, Record, Schema } from "effect"
 import { memoize } from "effect/Function"
 import type * as Rpc from "effect/rpc/Rpc"
+import { isUnderLimit, realWatchdog } from "../internal/time/timeLimit.ts"
 import { ofText } from "../model/hash.ts"
 import { sortedTextOf } from "../model/Json.ts"
 import * as Storable from "../model/storable/Storable.ts"
 import * as Shape from "../replicated/machine/callers/Shape.ts"
 import { faultOf } from "../replicated/machine/codec/Codec.ts"
+import { EndlessStep, type Step, StepLimits } from "../replicated/machine/codec/StepLimits.ts"
 import type { OfPayload } from "../replicated/machine/deploy/Migration.ts"
 import { passThrough, problemWithReversal, remainderWithout } from "../replicated/machine/deploy/reversals.ts"
+import { defaultTimeLimitMs, TimeLimit } from "../replicated/machine/service/annotations.ts"
 import * as Exact from "../replicated/machine/service/Exact.ts"
 import * as SchemaCodec from "../runtime/SchemaCodec.ts"
 
@@ -51,24 +54,53 @@ const joined = (others: Schema.JsonObject, result: Schema.Json): Schema.Json => 
   return { ...others, ...result }
 }
 
-const converterOf = memoize(({ convert, from, name, to }: OfPayload): Convert => {
+const converterOf = memoize(({ convert, from, to }: OfPayload): Convert => {
   const reader = Exact.make(from)
   const writer = SchemaCodec.make(to)
   const checked = Storable.make(to)
   const shape = Shape.of(Schema.toCodecJson(from).ast)
   return (payload) => {
-    try {
-      const [named, others] = divided(payload, shape)
-      const decoded = reader.decode(named)
-      if (Exit.isFailure(decoded)) throw Cause.squash(decoded.cause)
-      return joined(others, writer.encode(checked(convert(decoded.value))))
-    } catch (cause) {
-      const fault = faultOf(cause).replace(/^state/, "its result")
-      const cure = "correct it under the same name"
-      throw new Error(`its payload fails the migration "${name}" (${fault}); ${cure}`, { cause })
-    }
+    const [named, others] = divided(payload, shape)
+    const decoded = reader.decode(named)
+    if (Exit.isFailure(decoded)) throw Cause.squash(decoded.cause)
+    return joined(others, writer.encode(checked(convert(decoded.value))))
   }
 })
+
+interface OfText {
+  readonly code: string
+  readonly waiting: Waiting
+}
+
+type Limits = StepLimits<OfText>
+
+/** A step must overrun before its run does. Only then can it count as failed, and be left out with its reversal. */
+const limitsWithin = (runMs: number): Limits =>
+  new StepLimits<OfText>({
+    nameOf: ({ code, waiting: { payload, version } }) =>
+      JSON.stringify([code, version, payload.length, ofText(payload)]),
+    bytesOf: ({ waiting }) => waiting.payload.length,
+  }, runMs / 2)
+
+/** Where every node runs every handler, they have no time limit, and nothing may depend on what one node has stopped. */
+const runStep = (limits: Limits, step: OfText & Step<Schema.Json>): Schema.Json => {
+  if (!isUnderLimit()) return step.run()
+  limits.check(step)
+  return limits.run(step, realWatchdog)
+}
+
+const applying = (limits: Limits, waiting: Waiting) => (step: OfPayload, json: Schema.Json): Schema.Json => {
+  const code = `the migration "${step.name}"`
+  const convert = converterOf(step)
+  try {
+    return runStep(limits, { code, waiting, run: () => convert(json) })
+  } catch (cause) {
+    const fault = cause instanceof EndlessStep
+      ? cause.message
+      : `fails ${code} (${faultOf(cause).replace(/^state/, "its result")})`
+    throw new Error(`its payload ${fault}; correct it under the same name`, { cause })
+  }
+}
 
 const within = (json: Schema.Json, [field, ...rest]: ReadonlyArray<string>, convert: Convert): Schema.Json => {
   if (field === undefined) return convert(json)
@@ -118,8 +150,14 @@ export class PayloadMigrations {
   private readonly path: ReadonlyArray<string>
   /** The version after each number of steps. */
   private readonly versions: ReadonlyArray<number | undefined>
+  private readonly limits: Limits
 
-  constructor(steps: ReadonlyArray<OfPayload>, path: ReadonlyArray<string> = []) {
+  constructor(
+    steps: ReadonlyArray<OfPayload>,
+    path: ReadonlyArray<string> = [],
+    limits: Limits = limitsWithin(defaultTimeLimitMs),
+  ) {
+    this.limits = limits
     this.steps = steps
     this.path = path
     this.versions = Array.from({ length: steps.length + 1 }, (_, count) => versionOf(steps.slice(0, count)))
@@ -133,7 +171,7 @@ export class PayloadMigrations {
 
   /** The steps for the results of this job. Each comes with the job's payload. */
   get ofResults(): PayloadMigrations {
-    return new PayloadMigrations(this.steps, ["payload", "payload"])
+    return new PayloadMigrations(this.steps, ["payload", "payload"], this.limits)
   }
 
   /** The names of the steps that a payload has yet to pass; none if a version with other steps has made it. */
@@ -143,17 +181,19 @@ export class PayloadMigrations {
   }
 
   /** The JSON of a payload in this version's form. Throws if a step fails, or if a version with other steps has made it. */
-  read({ payload, version }: Waiting): Schema.Json {
+  read(waiting: Waiting): Schema.Json {
+    const { payload, version } = waiting
     const { path, steps } = this
     const passed = this.versions.indexOf(version)
     if (passed === steps.length) return JSON.parse(payload)
     if (passed < 0) throw new Error(unknownSteps)
-    const apply = (step: OfPayload, json: Schema.Json) => converterOf(step)(json)
+    const apply = applying(this.limits, waiting)
     return within(JSON.parse(payload), path, (json) => passThrough(steps.slice(passed), json, apply, remainderWithout))
   }
 }
 
 /** The steps of the messages for a procedure. */
-export const migrationsOf: (rpc: Rpc.Any) => PayloadMigrations = memoize((rpc: Rpc.Any) =>
-  new PayloadMigrations(Context.get(rpc.annotations, Migrations), ["payload"])
-)
+export const migrationsOf: (rpc: Rpc.Any) => PayloadMigrations = memoize(({ annotations }: Rpc.Any) => {
+  const limitMs = Duration.toMillis(Context.get(annotations, TimeLimit))
+  return new PayloadMigrations(Context.get(annotations, Migrations), ["payload"], limitsWithin(limitMs))
+})

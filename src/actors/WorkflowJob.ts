@@ -7,8 +7,19 @@ import { Effect, Schedule, type Schema } from "effect"
 import type { Workflow } from "effect/workflow"
 import { Starter } from "../effect/workflow/Starter.ts"
 import * as WorkflowEngine from "../effect/workflow/WorkflowEngine.ts"
+import { checkOptions } from "../internal/options.ts"
+import type { OfPayload } from "../replicated/machine/deploy/Migration.ts"
 import * as Job from "./Job.ts"
 import { noteWaiter, Waiting } from "./jobs/Waiting.ts"
+
+/** The options of a job that starts a workflow. */
+export interface Options {
+  /**
+   * The steps that convert the payloads of waiting jobs, the oldest first. They must keep the workflow's idempotency key. An
+   * execution that has started keeps its own payload. Default: none.
+   */
+  readonly migrations?: ReadonlyArray<OfPayload>
+}
 
 /**
  * A job that starts a workflow, and waits for its result. Some process must run the workflow's Layer. Up to 256 are under way
@@ -21,7 +32,9 @@ export const make = <
   Error extends Schema.Codec<unknown, unknown>,
 >(
   workflow: Workflow.Workflow<Name, Payload, Success, Error>,
+  options: Options = {},
 ): Job.Job<Name, Payload["Type"], Success["Type"], Error["Type"]> => {
+  checkOptions(`the job "${workflow._tag}"`, options, { migrations: "array" }, "all")
   const attempt = (payload: Payload["Type"], { begin, hasWaited, isCancelled }: Waiting) =>
     Effect.flatMap(workflow.executionId(payload), (id) => isCancelled ? workflow.interrupt(id) : Effect.void).pipe(
       Effect.andThen(workflow.execute(payload)),
@@ -29,6 +42,7 @@ export const make = <
       Effect.provide(WorkflowEngine.layer()),
     )
   const job = Job.make<Name, Payload["Type"], unknown, Success["Type"], Error["Type"]>(workflow._tag, {
+    ...options,
     payload: workflow.payloadSchema,
     success: workflow.successSchema,
     error: workflow.errorSchema,

@@ -95,11 +95,16 @@ const faultOfCaller = ({ actors, mayNeed }: Receivers, schemas: ProvidedByKey, e
   return "it has no caller, but its procedure now has middleware; add that procedure to its group after the middleware"
 }
 
+/** Migrations may be slow, so each entry that needs one begins a new time limit. */
+const timeFor = ({ migrationsOf }: Receivers, entry: Entry): ReadonlyArray<string> =>
+  migrationsOf(entry).pendingFor(entry).length === 0 ? [] : [""]
+
 /** One sentence for each procedure and job with such entries. It leaves out those that are set aside. */
-export const describeAll = (receivers: Receivers, schemas: ProvidedByKey, system: Channels): Iterable<string> => {
+export function* describeAll(receivers: Receivers, schemas: ProvidedByKey, system: Channels): Generator<string> {
   const found = new Map<string, { readonly fault: string; readonly noun: string; readonly to: string; count: number }>()
   for (const entry of Iterable.appendAll(system.outbox, messagesIn(system))) {
     if (entry.kind === "failed") continue
+    yield* timeFor(receivers, entry)
     const ownFault = faultOf(receivers, entry)
     const fault = ownFault ?? faultOfCaller(receivers, schemas, entry)
     if (fault === undefined) continue
@@ -111,7 +116,7 @@ export const describeAll = (receivers: Receivers, schemas: ProvidedByKey, system
     found.set(noun + to, group)
     group.count++
   }
-  return found.values().map(({ count, fault, noun, to }) =>
+  yield* found.values().map(({ count, fault, noun, to }) =>
     `${
       counted(count, `waiting ${noun}`)
     } ${to}: ${fault}. Keep what reads them, convert them with Migration.payload, or first discard them ` +
@@ -134,20 +139,21 @@ export const describeSteps = ({ migrationsOf }: Receivers, system: Channels): It
 }
 
 /** A note on the entries that are set aside. They hold up nothing, but an operator may still want to retry them. */
-export const describeAside = (receivers: Receivers, { outbox }: Channels): ReadonlyArray<string> => {
-  const faultOnRetry = (entry: Entry) =>
-    variantOf(entry)._tag === "FailedJob"
+export function* describeAside(receivers: Receivers, { outbox }: Channels): Generator<string> {
+  let example: string | undefined
+  let count = 0
+  for (const entry of Iterable.filter(outbox, ({ kind }) => kind === "failed")) {
+    yield* timeFor(receivers, entry)
+    const fault = variantOf(entry)._tag === "FailedJob"
       ? faultOfJob(receivers.jobs.get(entry.procedure), entry)
       : faultOf(receivers, entry)
-  const unreadable = Iterable.filter(outbox, (entry) => entry.kind === "failed" && faultOnRetry(entry) !== undefined)
-  const [first] = unreadable
-  if (first === undefined) return []
-  const count = Iterable.size(unreadable)
-  const example = `${first.service}.${first.procedure} from ${first.actor}: ${faultOnRetry(first)}`
-  return [
-    `note: this version could not retry ${count} of the messages and jobs that are set aside, such as ${example}. ` +
-    'If you need them, first look at them with "synod messages"',
-  ]
+    if (fault === undefined) continue
+    example ??= `${entry.service}.${entry.procedure} from ${entry.actor}: ${fault}`
+    count++
+  }
+  if (example === undefined) return
+  yield `note: this version could not retry ${count} of the messages and jobs that are set aside, such as ${example}. ` +
+    'If you need them, first look at them with "synod messages"'
 }
 
 /** A note on the jobs without a caller, as all from older versions are. Only a run shows whether an `onResult` reads one. */

@@ -2,8 +2,12 @@
 import { expect, it } from "@effect/vitest"
 import { Effect, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
-import { Actor, Job, Migration, ReadOnly } from "@synod/synod"
+import { Workflow } from "effect/workflow"
+import { Actor, Job, Migration, ReadOnly, TimeLimit } from "@synod/synod"
+import { WorkflowJob } from "@synod/synod/effect"
 import { busyFor, TestCluster } from "@synod/synod/testing"
+import { migrationsOf, type PayloadMigrations } from "../../src/actors/PayloadMigrations.ts"
+import { realWatchdog, within } from "../../src/internal/time/timeLimit.ts"
 import { preflight } from "../../src/replicated/machine/deploy/preflight.ts"
 import { compile } from "../../src/replicated/machine/service/Procedure.ts"
 import { finish } from "../../src/replicated/machine/snapshot/Work.ts"
@@ -149,7 +153,7 @@ inCluster("a worker stops an endless step of a job that was ready before the dep
   yield* till.Later({ amount: 3, note: "job" })
   // By then the leader checks a waiting job only once a minute.
   yield* Effect.sleep("130 seconds")
-  yield* deploy([scaled("slow", (amount) => (busyFor(3000), amount))])
+  yield* deploy([scaled("slow", (amount) => (busyFor(8000), amount))])
   expect(yield* Effect.repeat(Effect.delay(faults, 100), { until: ({ length }) => length > 0, times: 100 }))
     .toEqual([expect.stringContaining("the migrations of its payload were stopped")])
 }, { ...options, timeLimits: true })
@@ -174,6 +178,43 @@ it("preflight passes waiting payloads through the steps, and counts them", () =>
   expect(findingsWith()).toEqual({})
 })
 
+const endless = scaled("cents", (euros) => {
+  while (euros === 13);
+  return 100 * euros
+})
+
+it("a step that never ends for a payload counts as failed, once, within the time limit of its run", () => {
+  const waiting = { payload: JSON.stringify({ payload: { amount: 13 } }) }
+  const stepsOf = (...steps: ReadonlyArray<Migration.OfPayload>) =>
+    migrationsOf(Rpc.make("Pay").annotate(Actor.Migrations, steps).annotate(TimeLimit, "400 millis"))
+  // A busy machine gives the step up to 13 times its limit.
+  const read = (steps: PayloadMigrations, limitMs: number) => within(limitMs, () => steps.read(waiting))
+  const [deployed, rolledBack] = [stepsOf(endless), stepsOf(endless, toEuros)]
+  expect(() => read(deployed, 60_000)).toThrow('its payload takes too long in the migration "cents"')
+  expect(() => read(deployed, 150)).toThrow("takes too long")
+  expect(read(rolledBack, 60_000)).toMatchObject({ value: { payload: { amount: 13 } } })
+})
+
+it("preflight gives each payload that needs a step a time limit of its own, and names an endless step", () => {
+  const bench = new Bench(...first.services, Queues)
+  for (let amount = 1; amount <= 20; amount++) {
+    bench.call(bench.open(), "Till.Later", { key: "own", payload: { amount, note: "timer" } })
+  }
+  const limits: Array<number> = []
+  const counted: typeof within = (ms, run) => (limits.push(ms), within(ms, run))
+  const failuresWith = (...steps: ReadonlyArray<Migration.OfPayload>) => {
+    const source = { parts: bench.image, stores: new Stores(new MemoryEngine(Effect.void)) }
+    const program = [...versionWith(steps).services, Queues].map(compile)
+    const { findings } = finish(preflight(program, source, [], undefined, { ...realWatchdog, within: counted }))
+    return findings.filter(({ fails }) => fails).map(({ text }) => text)
+  }
+  expect(failuresWith(endless)).toEqual([
+    expect.stringMatching(/^1 waiting timer .* too long in the migration "cents"/),
+  ])
+  expect(limits.filter((ms) => ms >= 30_000).length).toBeGreaterThan(20)
+  expect(failuresWith(endless, toEuros)).toEqual([])
+})
+
 it("steps in the wrong list, with one name, or that reverse nothing are refused", () => {
   const ofRows = Migration.rows("rows", { table: "state.actors", from: Amount, to: Amount, convert: (same) => same })
   expect(() => versionWith([ofRows as never])).toThrow(/"Till.Pay".*does not come from Migration.payload/)
@@ -181,6 +222,8 @@ it("steps in the wrong list, with one name, or that reverse nothing are refused"
   expect(() => versionWith([toEuros])).toThrow('reverses "cents", but no earlier step')
   expect(() => Actor.make("Till", { rpcs: RpcGroup.make(Rpc.make("Pay")).annotate(Actor.Migrations, [toCents]) }))
     .toThrow("has Actor.Migrations on its group")
+  const Ship = Workflow.make("Ship", { payload: Amount, idempotencyKey: () => "one" })
+  expect(() => WorkflowJob.make(Ship, { migrations: [toEuros] })).toThrow(/the job "Ship".*reverses "cents"/)
   const Empty = Actor.make("Empty", { rpcs: RpcGroup.make() })
   expect(() => compile(Actor.implement(Empty, { handlers: {}, migrations: [toCents as never] })))
     .toThrow("list it with its procedure")

@@ -25,7 +25,9 @@ import { Timers } from "../../internal/time/Timers.ts"
 import { trimmed } from "../../internal/trimmed.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import { withOwnLiveQueries } from "../../replicated/client/siblings.ts"
+import { bytesPerMs } from "../../replicated/machine/codec/StepLimits.ts"
 import { shortenDefect } from "../../replicated/machine/run/longDefects.ts"
+import { defaultTimeLimitMs } from "../../replicated/machine/service/annotations.ts"
 import { toMs } from "../../services/stores/rows.ts"
 import { HostCommand } from "../../services/workers.ts"
 import { keptError } from "../keptError.ts"
@@ -116,15 +118,12 @@ const logDefect = (cause: Cause.Cause<unknown>): Effect.Effect<void> =>
 /** A Schedule may retry for ever, so the log shows attempts 10, 100, 1000 and so on. */
 const isWorthWarning = (attempt: number): boolean => attempt > 1 && Number.isInteger(Math.log10(attempt))
 
-/** The migrations of a payload get this long, and as long again per megabyte. */
-const migrationMs = 1000
-
-/** Decodes the payload of a job, or says why it cannot. An endless migration would block the whole process. */
+/** Decodes the payload of a job, or says why it cannot. Its migrations have the limits that they have at a node. */
 const payloadOf = ({ migrations, payloads }: Work, waiting: WaitingPayload) =>
   Timers.useSync(({ within }): Result.Result<unknown, string> => {
     const read = () => readPayload(payloads(), migrations, waiting)
     if (within === undefined || waiting.version === migrations.stamp.version) return read()
-    const limitMs = Math.ceil(migrationMs * (1 + waiting.payload.length / 2 ** 20))
+    const limitMs = defaultTimeLimitMs + Math.ceil(waiting.payload.length / bytesPerMs)
     const overrun = `the migrations of its payload were stopped after ${limitMs} ms; look for an endless loop`
     return Option.getOrElse(within(limitMs, read), () => Result.fail(overrun))
   })

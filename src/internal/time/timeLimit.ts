@@ -15,7 +15,7 @@ import { markAsyncIds } from "../private/asyncIds.ts"
 import { markGlobals } from "../private/effect.ts"
 import { currentBlame, restoreBlame, withBlame } from "../strays/blame.ts"
 import { guardExits, refuseExit } from "../strays/exits.ts"
-import { markUsage } from "./usage.ts"
+import { markUsage, processorMs } from "./usage.ts"
 import { exempt } from "./stalls.ts"
 import { watch } from "./watchdog.ts"
 
@@ -120,3 +120,6 @@ export const withinMore = <A>(limitMs: number, run: () => A): Option.Option<A> =
   const isOver = () => performance.now() >= endMs + graceMs
   return underLimit({ isNear, isOver }, () => attempt(limitMs, run))
 }
+
+/** Real limits for code that has no `Timers` at hand. They may lie within another limit, and leave its `heapGrowth` alone. */
+export const realWatchdog = { clock: (): number => performance.now(), processorMs, within: withinMore, isUnderLimit }

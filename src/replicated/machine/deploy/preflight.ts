@@ -3,9 +3,10 @@
  *
  * @module
  */
-import { Cause, Exit, Predicate, Result, Struct } from "effect"
+import { Cause, Exit, Predicate, Struct } from "effect"
 import { counted, sizeOf } from "../../../internal/counted.ts"
 import { messageOf } from "../../../internal/messageOf.ts"
+import { realWatchdog } from "../../../internal/time/timeLimit.ts"
 import type { Range } from "../../../model/Partition.ts"
 import type { RowStores } from "../../../model/RowStore.ts"
 import { partAt } from "../../../model/storable/Storable.ts"
@@ -168,16 +169,37 @@ const isConverted = ({ obstacle, stored }: StoredState, { codecs }: Compiled): b
 /** Begins a finding of a service that fails nothing. */
 const note = /^note: /
 
+/** Runs a check to its end. Each empty sentence begins a new time limit. */
+function* sentencesOf(state: StoredState, check: () => Iterable<string>): Work<ReadonlyArray<string>> {
+  let paused: { readonly rest: Iterator<string>; readonly found: Array<string> } | undefined
+  const goOn = (): ReadonlyArray<string> | undefined => {
+    const { found, rest } = paused ?? { found: [], rest: Iterator.from(check()) }
+    // A stop breaks the iterator, so a further try starts over.
+    paused = undefined
+    for (let step = rest.next(); step.done !== true; step = rest.next()) {
+      if (step.value === "") return void (paused = { found, rest })
+      found.push(step.value)
+    }
+    return found
+  }
+  for (;;) {
+    const found = state.underLimit("it", goOn)
+    if (found !== undefined) return found
+    yield costOfRow
+  }
+}
+
 /** What the service itself finds. Rows that its Schema refuses make it throw, and so leave the rest unchecked. */
-const ofService = (instance: ServiceInstance): ReadonlyArray<OfService> => {
+function* ofService(instance: ServiceInstance): Work<ReadonlyArray<OfService>> {
   const { preflight } = instance.service
   if (preflight === undefined) return []
   const state = storedStateOf(instance).migrated()
-  const faults = Result.try(() =>
-    state.underLimit("it", () => Array.from(preflight(state.value, instance.providedSchemas())))
-  )
-  return Result.getOrElse(faults, (error) => [`its own check has died: ${messageOf(error)}`])
-    .map((text) => ({ kind: "refused", fails: !note.test(text), text: text.replace(note, "") }))
+  try {
+    const sentences = yield* sentencesOf(state, () => preflight(state.value, instance.providedSchemas()))
+    return sentences.map((text) => ({ kind: "refused", fails: !note.test(text), text: text.replace(note, "") }))
+  } catch (error) {
+    return [{ kind: "refused", fails: true, text: `its own check has died: ${messageOf(error)}` }]
+  }
 }
 
 /** A migration or a new index may have to wait for a transaction, and only its home can end that. */
@@ -199,8 +221,10 @@ function* ofPlacement(machine: StateMachine, service: Compiled): Work<ReadonlyAr
 }
 
 /** Old commands die again as they did the first time, so it reports no defects. */
-export const offlineMachine = (program: ReadonlyArray<Compiled>, resources: Resources = offline()): StateMachine =>
-  new StateMachine(program, () => {}, () => {}, undefined, undefined, undefined, resources)
+export const offlineMachine = (
+  program: ReadonlyArray<Compiled>,
+  resources: Resources = { ...offline(), watchdog: realWatchdog },
+): StateMachine => new StateMachine(program, () => {}, () => {}, undefined, undefined, undefined, resources)
 
 /** Holds a program against a snapshot, if there is one, and the commands after it. `room` is what the nodes have. */
 export function* preflight(
@@ -241,7 +265,7 @@ export function* preflight(
       findings.push({ service, kind: "migration", fails: false, text: converted })
     }
     services.push({ name: service, rows: report.tables.reduce((sum, { rows }) => sum + rows, 0) })
-    const own = report.obstacle === undefined ? ofService(instance) : []
+    const own = report.obstacle === undefined ? yield* ofService(instance) : []
     const found = ofReport(report)
     const waits = found.some(changesData) ? ofTransactions(machine, service) : []
     findings.push(...[...found, ...waits, ...own, ...ofMemory(needs)].map((finding) => ({ service, ...finding })))

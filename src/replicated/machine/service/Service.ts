@@ -369,7 +369,10 @@ export interface Definition<Rpcs extends Rpc.Any, State, Change, Used extends st
   readonly stamp?: NoInfer<Stamp<State, Change, Rpcs>>
   /** Metrics of the state. Default: none. */
   readonly gauges?: NoInfer<Gauges<State>>
-  /** Says what else this version would get wrong in the data. Each sentence fails `synod preflight`, unless it begins with "note: ". Default: nothing. */
+  /**
+   * Says what else this version would get wrong in the data. Each sentence fails `synod preflight`, unless it begins with "note: ".
+   * It has the time limit of a whole state, which an empty sentence begins again. Default: nothing.
+   */
   readonly preflight?: NoInfer<(state: State, provided?: ProvidedByKey) => Iterable<string>>
   /** Says why an operator may not change a row now. `table` is a place such as "state.users". Default: any row may change. */
   readonly guardRow?: NoInfer<(state: State, table: string, key: Key) => string | undefined>

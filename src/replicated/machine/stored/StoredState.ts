@@ -86,6 +86,7 @@ export class StoredState extends State implements Data {
   /** Whether this program has stored it. */
   private isOwn = false
   private loaded: { readonly value: unknown } | Obstacle | undefined
+  private bytes: number | undefined
 
   constructor(service: Compiled, { migrations, stored }: Data, reader: Reader, view?: Pair) {
     super(service)
@@ -195,7 +196,7 @@ export class StoredState extends State implements Data {
   /** Runs code of the service that reads all of this state. Throws if that takes too long. */
   underLimit<A>(code: string, run: () => A): A {
     const { reader: { limits }, stored = null } = this
-    return limits === undefined ? run() : limits.run({ code, bytes: () => bytesOf(stored), run })
+    return limits === undefined ? run() : limits.run({ code, bytes: () => this.bytes ??= bytesOf(stored), run })
   }
 
   /** Loads it once more, for a context that listens. */
