@@ -10,17 +10,18 @@ import { contains } from "../../model/Partition.ts"
 import type { RowStores } from "../../model/RowStore.ts"
 import { partAt } from "../../model/storable/Storable.ts"
 import { compare, type Key } from "../../model/table/Key.ts"
-import { Rows, type Stored } from "../../model/table/Rows.ts"
+import { type Header, type Row, Rows, type Stored } from "../../model/table/Rows.ts"
 import { partitionOf } from "../../partitions/machine/PartitionState.ts"
 import type { Decided } from "../../protocols/log/Engine.ts"
-import { replay } from "../../replicated/machine/deploy/preflight.ts"
+import { noRowLimits } from "../../replicated/machine/codec/RowLimits.ts"
+import { offlineMachine, replay } from "../../replicated/machine/deploy/preflight.ts"
 import { storedStateOf } from "../../replicated/machine/deploy/Upkeep.ts"
 import { type NamedTable, tablesOf } from "../../replicated/machine/operator/NamedTable.ts"
 import type { Compiled } from "../../replicated/machine/service/Procedure.ts"
 import { StoredTables, tablesIn, tooLarge } from "../../replicated/machine/rows/StoredTables.ts"
 import type { OwnPartition } from "../../replicated/machine/service/Service.ts"
 import { advance, costOfRow, type Work } from "../../replicated/machine/snapshot/Work.ts"
-import { StateMachine } from "../../replicated/machine/StateMachine.ts"
+import type { StateMachine } from "../../replicated/machine/StateMachine.ts"
 import { isRows, toJson, untransformed } from "../../replicated/machine/stored/Stored.ts"
 import type { StoredState } from "../../replicated/machine/stored/StoredState.ts"
 
@@ -125,6 +126,29 @@ const mayHold = (machine: StateMachine, table: string): boolean => {
   return !partition?.own?.from || partition.state.samples.some(({ service }) => table.startsWith(`${service}.`))
 }
 
+type OwnTable = NonNullable<ReturnType<typeof ownTable>>
+
+/** The program's code runs under the limits that it has in a node. */
+function* asJson(
+  entries: Iterable<readonly [Key, Row]>,
+  header: Header,
+  own: OwnTable | undefined,
+): Generator<readonly [Key, Schema.Json]> {
+  const convert = (key: Key, row: Row): Result.Result<Schema.Json, string> => {
+    if (row.version === header.migrations.length && !needsSchema(row.stored)) return Result.succeed(toJson(row.stored))
+    if (own === undefined) return Result.fail(`the Schema transforms a collection within its rows. ${ownProgram}`)
+    const { named, named: { codec }, state: { reader } } = own
+    return Result.mapBoth(codec.decode(key, row, header, reader), {
+      onSuccess: ({ stored, value }) => needsSchema(stored) ? named.encode(value) : toJson(stored),
+      onFailure: (fault) => codec.describe(fault),
+    })
+  }
+  const limits = own?.named.codec.limitsIn(own.state.reader) ?? noRowLimits
+  for (const [key, , result] of limits.map(entries, convert)) {
+    yield [key, Result.getOrThrowWith(result(), (problem) => new Error(problem))]
+  }
+}
+
 const shareIn = (machine: StateMachine, table: string, form: Form): Share | undefined => {
   const [{ records }, stored] = [machine, storedIn(machine)]
   const own = ownTable(machine, table, form)
@@ -138,16 +162,7 @@ const shareIn = (machine: StateMachine, table: string, form: Form): Share | unde
   return {
     size,
     storedAfter: own?.isPresent ? undefined : found && records.get(found.service)?.data.migrations,
-    entries: Iterable.map(entries, ([key, row]) => {
-      if (row.version === header.migrations.length && !needsSchema(row.stored)) return [key, toJson(row.stored)]
-      if (own === undefined) throw new Error(`the Schema transforms a collection within its rows. ${ownProgram}`)
-      const { named, named: { codec }, state: { reader } } = own
-      const pair = Result.getOrThrowWith(
-        codec.decode(key, row, header, reader),
-        (fault) => new Error(codec.describe(fault)),
-      )
-      return [key, needsSchema(pair.stored) ? named.encode(pair.value) : toJson(pair.stored)]
-    }),
+    entries: { [Symbol.iterator]: () => asJson(entries, header, own) },
   }
 }
 
@@ -192,7 +207,7 @@ function* opening(
   stores: RowStores,
   cure: string,
 ): Work<{ readonly machine: StateMachine; readonly calls: number }> {
-  const machine = new StateMachine(program, () => {}, () => {})
+  const machine = offlineMachine(program)
   try {
     return { machine, calls: yield* load(machine, decided, stores) }
   } catch (cause) {

@@ -33,6 +33,20 @@ it("never mixes migrated rows with others", () => {
   expect(rowsOf(service, "synod")).toEqual(rows.map(convert))
 })
 
+it("names a row whose migration never ends, and reads it once that step is reversed", () => {
+  const rows = Arr.makeBy(10, (id) => ({ id }))
+  const convert = ({ id }: typeof from.Type) => {
+    while (id === 7);
+    return { id, twice: 2 * id }
+  }
+  const twice = Migration.rows("twice", { table: "state", from, to, convert })
+  const back = Migration.rows("back", { table: "state", from: to, to: from, convert: ({ id }) => ({ id }) })
+  const stored = () => new Deployed(Old, Table.empty(Old)).do(Table.setMany(rows))
+  expect(() => rowsOf(stored().deploy(New, Table.empty(New), [twice]), "its program"))
+    .toThrow(/7.* takes too long in the migration "twice"/)
+  expect(rowsOf(stored().deploy(Old, Table.empty(Old), [twice, back]), "its program")).toEqual(rows)
+})
+
 it("gives a transformed collection the JSON of its Schema", () => {
   const tags = Schema.String.pipe(Schema.decodeTo(
     Schema.HashSet(Schema.String),
