@@ -88,6 +88,7 @@ it.each<readonly [Schema.Top, object, RegExp]>([
   [Loan, { key: [] }, /must be the name of a field, a list of such names, or a function/],
   [Loan, {}, /the key of a table must be/],
   [Loan, { key: "title", due: "" }, /the index "due" names "", which is no field/],
+  [Loan, { key: "title", indexes: { ["__proto__"]: "copy" } }, /an index cannot be named "__proto__"/],
   [Book, { key: "id" }, /names "id", which is no field: use isbn or a function/],
   [Schema.String, { key: "length" }, /names "length", which is no field: use a function/],
 ])("%#: refuses a name that is no field", (row, options, why) => {
@@ -109,4 +110,11 @@ it("an index stays valid if names replace a function that picks them, and the ot
 it("two functions that differ only in parentheses are two indexes", () => {
   const [one, other] = [by(({ id, net, tax }) => (net + tax) * id), by(({ id, net, tax }) => net + tax * id)]
   expect(one.agreesWith(other.header, "index")).toBe(false)
+})
+
+it("an index leaves out a row that only inherits its field", () => {
+  const Car = Schema.Struct({ id: Schema.Int, constructor: Schema.optionalKey(Schema.String) })
+  const Cars = Table.schema(Car, { key: "id", indexes: { one: "constructor", two: ["constructor", "id"] } })
+  const cars = Table.fromIterable(Cars, [{ id: 1 } as never, { id: 2, constructor: "Lotus" }])
+  expect([Table.count(cars, { index: "one" }), Table.count(cars, { index: "two" })]).toEqual([1, 1])
 })

@@ -74,6 +74,7 @@ const dueIndexes = ["due", "dueDate"] as const
 export type DueIndex = typeof dueIndexes[number]
 
 const indexOf = (name: string, keyOf: KeyOf<unknown>, isUnique: boolean): IndexDefinition => {
+  if (name === "__proto__") throw new TypeError(`an index cannot be named "${name}"; give it another name`)
   const what = `the key of a row in the index "${name}"`
   return {
     name,

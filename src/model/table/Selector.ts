@@ -98,9 +98,13 @@ export const checkFields = (fields: Fields, known: ReadonlyArray<string> | undef
 /** A row that has passed its Schema has the fields that `checkFields` has found there. */
 type Row = { readonly [name: string]: Part | null | undefined }
 
+/** A row that lacks a field such as "constructor" still inherits one. */
+const fieldOf = (row: Row, name: string): Row[string] =>
+  name in Object.prototype && !Object.hasOwn(row, name) ? undefined : row[name]
+
 const picking = (fields: Fields): KeyOf<Row> =>
-  typeof fields === "string" ? (row) => row[fields] : (row) => {
-    const parts = fields.map((name) => row[name])
+  typeof fields === "string" ? (row) => fieldOf(row, fields) : (row) => {
+    const parts = fields.map((name) => fieldOf(row, name))
     return parts.every(Predicate.isNotNullish) ? parts as [Part, ...Array<Part>] : undefined
   }
 
