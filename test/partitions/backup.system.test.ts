@@ -194,6 +194,21 @@ const preflight = Effect.fnUntraced(function* (moved: ReadonlyArray<string>, ...
   return `${yield* said}\nexit ${code}`
 })
 
+scenario(
+  "the follower of a spare cluster warns of its later split, but not of the one that gives it actors",
+  function* () {
+    const [zero, one] = [yield* start("zero"), yield* start("one", { partition: 1 })]
+    const follower = yield* launch([], "backup", "--follow", newPath(), ...one.flags)
+    yield* until(follower.said, (text) => text.includes("Copied a base"))
+    yield* awaitSplit(zero.client, yield* beginSplit(zero.client, one.client))
+    yield* until(follower.said, (text) => text.includes("now serves as partition 1"))
+    const two = yield* start("two", { partition: 2 })
+    yield* awaitSplit(one.client, yield* beginSplit(one.client, two.client))
+    const said = yield* until(follower.said, (text) => text.includes("NO LONGER COVERS"))
+    expect(said.match(/actors of partition \d/g)).toEqual(["actors of partition 2"])
+  },
+)
+
 scenario("followers and preflight cover all partitions, or say that they do not", function* () {
   const [zero, set, file, keys] = [yield* start("zero"), newPath(), newPath(), keysIn(0, 256, 20)]
   const follow = (...flags: ReadonlyArray<string>) => ["backup", "--follow", newPath(), ...zero.flags, ...flags]

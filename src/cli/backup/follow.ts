@@ -4,13 +4,14 @@
  * @module
  */
 import { Duration, Effect, type FileSystem, type Stdio } from "effect"
-import { type Range, rangeAt } from "../../model/Partition.ts"
-import type { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
+import { type Directory, type Partition, type Range, rangeAt } from "../../model/Partition.ts"
+import { reportOf } from "../../replicated/client/partitions/each.ts"
+import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import { logPath, Noted, Page } from "../../serve/backup/pages.ts"
 import { answerOf, copyFromAny, type DownloadOptions, type Source, sourcesOf } from "../backup.ts"
 import { type ClusterAccess, readAuthority } from "../cluster.ts"
 import { allPartitions, partitionNumbered } from "../deployment.ts"
-import { printError } from "../output.ts"
+import { printError, printNotice } from "../output.ts"
 import { Archive } from "./Archive.ts"
 import * as Follower from "./Follower.ts"
 
@@ -59,6 +60,20 @@ const warnOfSplits = Effect.fnUntraced(function* (range: Range) {
   yield* Effect.sleep(heirs.length === 0 ? "1 second" : "1 minute")
 }, (effect) => Effect.forever(effect))
 
+/** A cluster that is still spare gets its range from a split. */
+const rangeOf = Effect.fnUntraced(function* (known: Directory, partition: Partition | undefined) {
+  const report = Effect.orElseSucceed(ReplicatedClient.use(reportOf), () => undefined)
+  if (partition !== undefined || (yield* report)?.mode !== "spare") return rangeAt(known, partition?.from ?? 0)
+  for (;;) {
+    const later = yield* Effect.delay(report, "1 second")
+    if (later?.mode !== "serving") continue
+    yield* printNotice(
+      `The cluster now serves as partition ${later.number}. Pass --partition ${later.number} at the next start`,
+    )
+    return rangeAt(later.directory, later.from)
+  }
+})
+
 /** Follows the cluster until it is interrupted. */
 export const follow = Effect.fnUntraced(
   function* (directory: string, keepMs: number | undefined, given: ClusterAccess, number?: number) {
@@ -72,7 +87,7 @@ export const follow = Effect.fnUntraced(
     }
     const archive = yield* Archive.open(directory, identity, keepMs)
     yield* warnIfAlone(sources)
-    yield* Effect.forkScoped(warnOfSplits(rangeAt(known, partition?.from ?? 0)))
+    yield* Effect.forkScoped(Effect.flatMap(rangeOf(known, partition), warnOfSplits))
     // While no node gives its status, the follower keeps asking the last ones, and reports what they say.
     const refresh = Effect.map(sourcesOf(access), (found) => sources = found.length > 0 ? found : sources)
     yield* refresh.pipe(Effect.ignore, Effect.delay("1 second"), Effect.forever, Effect.forkScoped)

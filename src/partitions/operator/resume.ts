@@ -34,7 +34,8 @@ const meet = Effect.fnUntraced(function* (client: Client) {
   if (report.mode === "replaced") return yield* refuse(`cluster ${cluster.name} ${whyIdle.replaced}`)
   if (report.directory.length <= 1) {
     return yield* refuse(
-      `cluster ${cluster.name} is not one of several partitions, or its backup is from before a split`,
+      `cluster ${cluster.name} is not one of several partitions, or its backup is from before a split. ` +
+        "Alone, it serves without this command. For several, restore it from a backup that is later than their split",
     )
   }
   const statuses = Arr.getSuccesses((yield* client.status).map(({ status }) => status))
