@@ -2,7 +2,7 @@
 import { expect } from "@effect/vitest"
 import { Duration, Effect, Fiber, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
-import { Actor, Migration } from "@synod/synod"
+import { Actor, Migration, Table } from "@synod/synod"
 import { busyFor, TestCluster } from "@synod/synod/testing"
 import { Inbox, inbox, inCluster } from "./fixture.ts"
 
@@ -41,4 +41,27 @@ inCluster("as a slow migration begins, other types wait for a few rows at most",
   const waits = (yield* Fiber.join(puts)).map(([took]) => Duration.toMillis(took))
   // The last old node leads, so an election comes first.
   expect(Math.max(...waits)).toBeLessThan(longestElectionMs + 2 * convertMs)
+}, { services: [before, inbox()], timeLimits: true })
+
+let runs = 0
+const Users = Schema.Struct({
+  actors: Table.schema(Schema.Struct({ actor: Schema.Int, ...Plain.fields }), { key: "actor" }),
+})
+const withSlowStep = Actor.implement(User, {
+  state: Plain,
+  initial: { password: 0 },
+  migrations: [Migration.state("slow", { from: Users, to: Users, convert: (same) => (runs++, busyFor(2000), same) })],
+  handlers: { Join: () => Effect.void },
+})
+
+inCluster("a node tries a slow migration of the state once, however often the lead changes", function* () {
+  const { crash, deploy, leader, nodes, restart } = yield* TestCluster
+  yield* (yield* User.client)(1).Join()
+  const first = yield* leader
+  for (const node of nodes.filter((node) => node !== first)) {
+    yield* Effect.andThen(deploy([withSlowStep, inbox()], [node]), Effect.sleep(8000))
+  }
+  expect(runs).toBe(2)
+  yield* Effect.all([crash(first), Effect.sleep(8000), restart(first), Effect.sleep(8000)])
+  expect(runs).toBe(2)
 }, { services: [before, inbox()], timeLimits: true })

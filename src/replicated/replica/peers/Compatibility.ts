@@ -13,6 +13,7 @@ import { Meter } from "../../machine/deploy/room.ts"
 import { storedStateOf } from "../../machine/deploy/Upkeep.ts"
 import type { Obstacle } from "../../machine/Obstacle.ts"
 import type { ServiceInstance } from "../../machine/ServiceInstance.ts"
+import type { Work } from "../../machine/snapshot/Work.ts"
 import type { Progress } from "../../wire/Status.ts"
 import { lackOf } from "../../wire/wording.ts"
 import { type Core, inSlices } from "../core.ts"
@@ -46,6 +47,9 @@ const share = 1 / 20
 
 /** A node tries a pending migration of the state only this far, since that is one step. */
 const [roomForTrial, trialMs] = [{ memoryBytes: 2 ** 22, diskBytes: Infinity }, 30]
+
+/** A trial that takes this long may cost its node the lead. */
+const slowTrialMs = 250
 
 /** A member that lags by at most this many slots can take over. */
 const usualLag = 64
@@ -90,6 +94,8 @@ export class Compatibility {
   private readonly inspected = new Map<ServiceInstance, Inspected>()
   /** The services to inspect in any case. */
   private readonly wanted = new Set<ServiceInstance>()
+  /** The services whose pending migrations have stalled this node. */
+  private readonly slow = new Set<ServiceInstance>()
   private logged: ReadonlyArray<string> = []
   /** The migrations that were not complete at the last check, by their names in the log. */
   private readonly migrations = new Map<string, "pending" | "begun">()
@@ -260,6 +266,8 @@ export class Compatibility {
   }
 
   private isDue(service: ServiceInstance): boolean {
+    // Each change of leader asks for an inspection, and another slow trial would cause the next change.
+    if (this.slow.has(service) && storedStateOf(service).pending.length > 0) return false
     const last = this.inspected.get(service)
     return this.wanted.has(service) ||
       (last !== undefined && last.againMs <= this.with.nowMs() && last.version !== this.versionOf(service))
@@ -273,7 +281,7 @@ export class Compatibility {
     const pause = this.withinShare(this.with.machine.tables === undefined ? rest : this.pauseOfStore())
     const meter = new Meter(roomForTrial, this.with.machine.surroundings.beginSlice(trialMs))
     this.wanted.delete(service)
-    return Effect.map(Effect.orDie(inSlices(inspect(storedStateOf(service), false, meter), pause)), (report) => {
+    return Effect.map(Effect.orDie(inSlices(this.timed(service, meter), pause)), (report) => {
       const isClean = report.obstacle === undefined && faultsIn(name, report).length === 0 &&
         !report.tables.some(({ isPartial }) => isPartial)
       this.inspected.set(service, {
@@ -287,6 +295,18 @@ export class Compatibility {
       }
       this.check()
     })
+  }
+
+  /** An inspection begins with a trial of the pending migrations. This notes if that is slow. */
+  private *timed(service: ServiceInstance, meter: Meter): Work<Report> {
+    const { turns } = this.with
+    const work = inspect(storedStateOf(service), false, meter)
+    const beganMs = turns.nowMs()
+    const first = work.next()
+    if (turns.nowMs() - beganMs >= slowTrialMs) this.slow.add(service)
+    if (first.done === true) return first.value
+    yield first.value
+    return yield* work
   }
 
   /** A slow row counts as upkeep, which pauses until waiting calls are through. A short rest would fit only one step of each. */
