@@ -15,8 +15,8 @@ import { noteWaiter, Waiting } from "./jobs/Waiting.ts"
 /** The options of a job that starts a workflow. */
 export interface Options {
   /**
-   * The steps that convert the payloads of waiting jobs, the oldest first. They must keep the workflow's idempotency key. An
-   * execution that has started keeps its own payload. Default: none.
+   * The steps that convert the payloads of waiting jobs, the oldest first. An execution that has started keeps its own
+   * payload. Default: none.
    */
   readonly migrations?: ReadonlyArray<OfPayload>
 }
@@ -35,10 +35,12 @@ export const make = <
   options: Options = {},
 ): Job.Job<Name, Payload["Type"], Success["Type"], Error["Type"]> => {
   checkOptions(`the job "${workflow._tag}"`, options, { migrations: "array" }, "all")
-  const attempt = (payload: Payload["Type"], { begin, hasWaited, isCancelled }: Waiting) =>
-    Effect.flatMap(workflow.executionId(payload), (id) => isCancelled ? workflow.interrupt(id) : Effect.void).pipe(
-      Effect.andThen(workflow.execute(payload)),
-      Effect.provideService(Starter, { isStarted: hasWaited || isCancelled, onSuspended: begin }),
+  const attempt = (payload: Payload["Type"], { begin: onSuspended, hasWaited, identify, isCancelled }: Waiting) =>
+    workflow.executionId(payload).pipe(
+      Effect.map(identify),
+      Effect.tap((id) => isCancelled ? workflow.interrupt(id) : Effect.void),
+      Effect.map((executionId) => ({ executionId, isStarted: hasWaited || isCancelled, onSuspended })),
+      Effect.flatMap((starter) => Effect.provideService(workflow.execute(payload), Starter, starter)),
       Effect.provide(WorkflowEngine.layer()),
     )
   const job = Job.make<Name, Payload["Type"], unknown, Success["Type"], Error["Type"]>(workflow._tag, {

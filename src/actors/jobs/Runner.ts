@@ -135,6 +135,12 @@ type Conclusion =
 
 const ended = (ending: Ending): Extract<Outcome, { readonly _tag: "Ended" }> => ({ _tag: "Ended", ending })
 
+/** The next attempt must find the same work elsewhere. */
+const withWorkId = (conclusion: Conclusion, workId: string | undefined): Conclusion =>
+  workId !== undefined && (conclusion._tag === "Waits" || conclusion._tag === "Interrupted")
+    ? { ...conclusion, workId }
+    : conclusion
+
 const notBegun: Conclusion = { _tag: "Declined", fault: null }
 
 /** The place of an attempt among the workers. */
@@ -204,10 +210,12 @@ export class Runner {
 
   private perform(job: Claimed, lease: Lease, { displaced, onEnd, onWaiting }: Place) {
     let conclusion: Conclusion = { _tag: "Interrupted" }
-    const report = Effect.suspend(() => this.report(job, lease, conclusion))
+    let { workId } = job
+    const report = Effect.suspend(() => this.report(job, lease, withWorkId(conclusion, workId)))
     const waiting: Waiting = {
       hasWaited: job.hasWaited === true,
       isCancelled: job.cancellation !== undefined,
+      identify: (id) => workId ??= id,
       begin: Effect.sync(() => {
         conclusion = { _tag: "Waits", pauseMs: 0 }
         onWaiting()

@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { Context, Effect } from "effect"
+import { Context, Effect, identity } from "effect"
 import { violated } from "../../internal/invariant.ts"
 import { type Work, type Worker, works } from "./Work.ts"
 
@@ -13,12 +13,17 @@ export interface Waiting {
   readonly hasWaited: boolean
   /** Whether this attempt must stop the work. Unless the work still has a result, the job then ends as cancelled. */
   readonly isCancelled: boolean
+  /**
+   * Takes the id that this version would give the work, and returns the one that counts. That is the id which an earlier attempt has
+   * left behind, since a deploy may have changed how it is made.
+   */
+  readonly identify: (id: string) => string
   /** From now on, this attempt only waits. */
   readonly begin: Effect.Effect<void>
 }
 
 export const Waiting: Context.Reference<Waiting> = Context.Reference<Waiting>("@synod/synod/actors/jobs/Waiting", {
-  defaultValue: () => ({ hasWaited: false, isCancelled: false, begin: Effect.void }),
+  defaultValue: () => ({ hasWaited: false, isCancelled: false, identify: identity, begin: Effect.void }),
 })
 
 const waiters = new WeakSet<Work>()

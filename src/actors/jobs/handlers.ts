@@ -108,6 +108,7 @@ function* beginAttempt(outbox: Outbox, job: Lifecycle.Begun, { node, wants }: Cl
     held,
     attempt: attempts + 1,
     ...job.progress.hasWaited && { hasWaited: true },
+    ...job.progress.workId !== undefined && { workId: job.progress.workId },
     ...cancellation && { cancellation },
     payload: payload.length > maxInlineLength ? payload.length : payload,
     ...job.version !== undefined && { version: job.version },

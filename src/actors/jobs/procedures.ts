@@ -81,6 +81,7 @@ export const Claimed = Schema.Struct({
   hasNext: Schema.Boolean,
   /** See `Waiting.ts`. */
   hasWaited: Schema.optionalKey(Schema.Literal(true)),
+  workId: Schema.optionalKey(Schema.String),
   cancellation: Schema.optionalKey(Ending),
   /** How much longer than usual its lease lasts. */
   extensionMs: Schema.optionalKey(Schema.Natural),
@@ -94,9 +95,9 @@ export const Outcome = Schema.Union([
   Schema.TaggedStruct("Ended", { ending: Ending }),
   Schema.TaggedStruct("Failed", { error: Schema.String, pauseMs: Schema.Natural, history: History }),
   /** It was told to stop, or its worker stops. */
-  Schema.TaggedStruct("Interrupted", {}),
+  Schema.TaggedStruct("Interrupted", { workId: Schema.optionalKey(Schema.String) }),
   /** It has only waited, and gives up its place. See `Waiting.ts`. */
-  Schema.TaggedStruct("Waits", { pauseMs: Schema.Natural }),
+  Schema.TaggedStruct("Waits", { pauseMs: Schema.Natural, workId: Schema.optionalKey(Schema.String) }),
   /** It has called `exit`, and was stopped in place of its process. */
   Schema.TaggedStruct("Exited", {}),
   /** It has not begun, so it does not count. With a `fault`, the worker cannot read the job. */

@@ -8,6 +8,8 @@ import { Context, type Effect } from "effect"
 export interface Starter {
   /** Whether it has started the execution before. If the result is purged by now, that must not run again. */
   readonly isStarted: boolean
+  /** The id of the execution. Default: the one that follows from the payload. */
+  readonly executionId?: string
   /** Runs when the execution is suspended. */
   readonly onSuspended?: Effect.Effect<void>
 }

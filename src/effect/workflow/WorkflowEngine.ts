@@ -63,7 +63,8 @@ const starting = ({ group, signals }: Shared): Part<"execute" | "poll" | "awaitC
     )
 
   const execute = Effect.fnUntraced(function* (...[workflow, options]: Parameters<WorkflowEngine.Encoded["execute"]>) {
-    const { detached, discard, executionId: id } = options
+    const { detached, discard } = options
+    const { executionId: id = options.executionId, isStarted, onSuspended } = yield* Starter
     const [key, json, run] = [keyOf(workflow._tag, id), Json.ofWorkflow(workflow), yield* currentRun]
     // A parent keeps its own record of a child, since it may outlive the child's result.
     const name = discard ? stepName.childStarted(key) : stepName.childEnded(key)
@@ -78,7 +79,6 @@ const starting = ({ group, signals }: Shared): Part<"execute" | "poll" | "awaitC
     })
     const asked = { workflow: workflow._tag, id, payload, parent: detached === true ? null : run?.lease.key ?? null }
     const start = orOlder(group.Execute({ ...asked, ...yield* tracing }), () => orPending(group.Start(asked)))
-    const { isStarted, onSuspended } = yield* Starter
     const known = yield* isStarted ? poll(key) : ask(asked.parent === null ? unlessKnown(key, start) : start)
     if (discard) return yield* Effect.asVoid(record("null"))
     // Effect would ask again and again while the execution is suspended. Only a parent or a schedule needs to know of that.

@@ -61,6 +61,19 @@ inCluster("a job whose workflow sleeps outlives any number of orderly restarts o
   expect(yield* textsOf("ann")).toEqual(["long"])
 }, apart)
 
+const Rekeyed = Workflow.make("Nap", {
+  payload: Nap.payloadSchema,
+  success: Schema.String,
+  idempotencyKey: ({ id }) => `new ${id}`,
+})
+inCluster("a job finds its execution after a deploy has changed the idempotency key", function* () {
+  yield* start(["rekeyed"], 20_000)
+  yield* Effect.delay((yield* startProcess("old", apart.services[0])).stop, 1000)
+  yield* startProcess("new", programOf(untaken(WorkflowJob.make(Rekeyed))).services[0])
+  expect(yield* Effect.delay(textsOf("ann"), "40 seconds")).toEqual(["rekeyed"])
+  expect(ended.filter((id) => id === "rekeyed")).toHaveLength(1)
+}, apart)
+
 const forgetful = programOf(untaken(Napping), "1 minute")
 inCluster("a workflow does not run again if its result is purged while its job pauses", function* () {
   yield* start(["purged"], 5000)
