@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Schema } from "effect"
+import { Schema, Struct } from "effect"
 import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import { Directory, Partition } from "../model/Partition.ts"
@@ -40,7 +40,15 @@ export const Partitions = ReplicatedService.contract(reportEnvelope.service, {
     Rpc.make("Samples", { success: Samples }).annotate(ReadOnly, true),
     Rpc.make("Confirm", { payload: { service: Schema.String, fingerprint: Schema.String } }),
     // An operator lets another partition key serve, which places all actors as before.
-    Rpc.make("Accept", { payload: { service: Schema.String, fingerprint: Schema.String, strays: Schema.Int } }),
+    Rpc.make("Accept", {
+      payload: {
+        service: Schema.String,
+        fingerprint: Schema.String,
+        strays: Schema.Int,
+        /** Present if the earlier keys may no longer serve: what to note in their place. */
+        sole: Schema.optionalKey(Samples.value.mapFields(Struct.pick(["source", "fingerprint"]))),
+      },
+    }),
     // An operator begins a split, or gives it up. Both are safe to repeat.
     Rpc.make("Split", { payload: { source: Partition, target: Partition }, error }),
     Rpc.make("Undo", { payload: { target: Schema.String, problem: Schema.String }, error }),

@@ -139,11 +139,15 @@ export const service = ReplicatedService.implement(Partitions, {
       return [{ ...state, samples }, undefined]
     },
 
-    *Accept(state, { fingerprint, service, strays }) {
-      const samples = state.samples.map((one) =>
-        one.service === service ? { ...one, strays, accepted: [...new Set(one.accepted).add(fingerprint)] } : one
-      )
-      return [{ ...state, samples }, undefined]
+    *Accept(state, { fingerprint, service, sole, strays }) {
+      const accepting = (one: Samples[number]): Samples[number] =>
+        sole === undefined
+          ? { ...one, strays, accepted: [...new Set(one.accepted).add(fingerprint)] }
+          : { ...Struct.omit(one, ["source", "fingerprint"]), ...sole, strays, accepted: [fingerprint] }
+      return [
+        { ...state, samples: state.samples.map((one) => one.service === service ? accepting(one) : one) },
+        undefined,
+      ]
     },
 
     *Split(state, { source, target }, call) {

@@ -71,6 +71,7 @@ export const start = Effect.fnUntraced(function* (cluster: string, more: object 
     client,
     context,
     purse,
+    newClient: Layer.fresh(layer),
     flags: ["--nodes", address, ...asOperator],
     stop: Scope.close(scope, Exit.void),
     startAgain: (services: Services) =>

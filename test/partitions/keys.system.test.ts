@@ -148,7 +148,10 @@ scenario("an operator can accept a rewritten function, unless a stored actor wou
   expect(yield* runWith(moving, zero, "partitions", "accept")).toMatch(/nothing was accepted: in partition 1.*exit 1/s)
   expect(yield* runWith("name", zero, "partitions", "accept")).toMatch(/nothing was accepted.*exit 1/s)
   expect(yield* runWith(rewritten, zero, "preflight")).toMatch(/FAILS.*synod partitions accept.*exit 1/s)
-  expect(yield* runWith(rewritten, zero, "partitions", "accept")).toMatch(/of Room may serve now.\nexit 0/)
+  expect(yield* runWith(rewritten, zero, "partitions", "accept")).toMatch(/node a .* may still serve Room.*exit 1/s)
+  expect(yield* runWith(rewritten, zero, "partitions", "accept", "--same-results")).toMatch(
+    /of Room may serve now.\nexit 0/,
+  )
   expect(yield* runWith(rewritten, zero, "preflight")).toMatch(/exit 0$/)
   expect(yield* runWith(moving, zero, "preflight")).toMatch(/exit 1$/)
 
@@ -156,12 +159,28 @@ scenario("an operator can accept a rewritten function, unless a stored actor wou
   expect(yield* Effect.provide(joinAll([fourth]), zero.context)).toEqual([teams.includes(fourth) ? 3 : 2])
 })
 
+scenario("a key that is accepted after its deploy is the only one that may serve", function* () {
+  const earlier: PartitionKey = ({ team }) => team.replace(/^www\./, "")
+  const [zero, one] = yield* splitTwo(earlier)
+  yield* Effect.provide(joinAll([first, fourth]), zero.context)
+  const deploy = (node: Node) => Effect.andThen(node.stop, node.startAgain([purses(), rooms("team")]))
+  yield* deploy(zero)
+  const accept = runWith("team", zero, "partitions", "accept")
+  expect(yield* accept).toMatch(/of partition 1 may still serve Room.*--same-results.*exit 1/s)
+  yield* deploy(one)
+  expect(yield* until(accept, (said) => said.endsWith("exit 0"))).toContain("of Room may serve now")
+  expect(yield* Effect.provide(joinAll([first, fourth]), zero.newClient)).toEqual([2, 2])
+  expect(yield* runWith(earlier, zero, "preflight")).toMatch(/FAILS.*synod partitions accept.*exit 1/s)
+})
+
 scenario("an operator can accept a name in place of a function that a factory has made", function* () {
   const by = (field: "team" | "name"): PartitionKey => (own) => own[field]
   const [zero] = yield* splitTwo(by("team"))
   yield* Effect.provide(joinAll([first, fourth]), zero.context)
   expect(yield* runWith("team", zero, "preflight")).toMatch(/FAILS.*synod partitions accept.*exit 1/s)
-  expect(yield* runWith("team", zero, "partitions", "accept")).toMatch(/of Room may serve now.\nexit 0/)
+  expect(yield* runWith("team", zero, "partitions", "accept", "--same-results")).toMatch(
+    /of Room may serve now.\nexit 0/,
+  )
   expect(yield* runWith("team", zero, "preflight")).toMatch(/exit 0$/)
 })
 
@@ -246,7 +265,7 @@ scenario("actors that an earlier release has doubled by that order are reported,
   yield* until(warnings, ({ length }) => length === 0)
   expect(yield* runWith(withoutName, zero, "preflight")).toMatch(/note {3}Room: the row .*exit 0$/s)
   const rewritten = (({ site, team }: typeof key.Type) => ({ team, site })) as never
-  expect(yield* runWith(rewritten, zero, "partitions", "accept")).toMatch(/may serve now.\nexit 0$/)
+  expect(yield* runWith(rewritten, zero, "partitions", "accept", "--same-results")).toMatch(/may serve now.\nexit 0$/)
   const backup = `${temporaryDirectory()}/set`
   yield* succeed("backup", backup, ...zero.flags)
   const { code, out } = yield* Effect.promise(() => synod("export", "Room.actors", "--from", backup))

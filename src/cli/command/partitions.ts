@@ -53,10 +53,16 @@ const resume = Command.make(
 
 const accept = Command.make(
   "accept",
-  client,
-  Effect.fnUntraced(function* (at) {
+  {
+    ...client,
+    hasSameResults: boolean(
+      "same-results",
+      "Let the earlier partitionKey serve too, because both give every possible key the same result",
+    ),
+  },
+  Effect.fnUntraced(function* ({ hasSameResults, ...at }) {
     const { accept } = yield* Modules.accept
-    yield* asClient(at, Effect.flatMap(accessOf(at), accept))
+    yield* asClient(at, Effect.flatMap(accessOf(at), (access) => accept(access, hasSameResults)))
   }),
 ).pipe(
   withJson,

@@ -3,13 +3,15 @@
  *
  * @module
  */
-import { Effect } from "effect"
+import { Array as Arr, Effect } from "effect"
 import { rest } from "../../internal/time/rest.ts"
 import type { Partition } from "../../model/Partition.ts"
 import { checkPlacement } from "../../partitions/machine/checkPlacement.ts"
 import { partitionOf } from "../../partitions/machine/PartitionState.ts"
 import { offlineMachine, replay } from "../../replicated/machine/deploy/preflight.ts"
+import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import { inSlices } from "../../replicated/replica/core.ts"
+import type { Status } from "../../replicated/wire/Status.ts"
 import { PartitionRefused, Partitions } from "../../partitions/contract.ts"
 import { fetchBackup } from "../backup/fetch.ts"
 import { ownProgram, temporaryStores } from "../backup/open.ts"
@@ -26,7 +28,25 @@ const tooOld = ({ number }: Partition, problem: string) =>
       "partitionKey, and run this command again",
   })
 
+const stillServing = (service: string, { number }: Partition, node: string) =>
+  refuse(
+    `${node} of partition ${number} may still serve ${service} with the earlier partitionKey, and create an actor that this ` +
+      "one would miss. Deploy this version to all nodes first: that type then pauses until you run this command again. " +
+      "Or pass --same-results if you are sure that both give every possible key the same result",
+  )
+
+/** A member that may serve a type, in words. While there is none, its rows stay as they are. */
+const serverOf = (service: string, known: ReadonlyArray<Status>): string | undefined => {
+  if (known.length === 0) return "a node"
+  const members = known.flatMap(({ node, view }) => [node, ...view?.members.map(({ node }) => node) ?? []])
+  const refusing = known.filter(({ unserved }) => unserved?.includes(service)).map(({ node }) => node)
+  const [server] = Arr.difference(members, refusing)
+  return server && `node ${server}`
+}
+
 const check = Effect.fnUntraced(function* (access: ClusterAccess, partition: Partition) {
+  const nodes = yield* atPartition(partition, ReplicatedClient.use(({ status }) => status))
+  const known = Arr.getSuccesses(nodes.map(({ status }) => status))
   const { decided: { slots, snapshot: { end, parts } } } = yield* fetchBackup({ ...access, partition })
   const snapshot = end === 0 ? undefined : { parts, stores: yield* Effect.orDie(temporaryStores()) }
   const machine = offlineMachine(yield* ownProgram)
@@ -36,13 +56,16 @@ const check = Effect.fnUntraced(function* (access: ClusterAccess, partition: Par
     ({ service }) =>
       Effect.map(
         inSlices(checkPlacement(machine, partitionOf(machine), service), rest),
-        (checked) => ({ ...checked, partition, service: service.name }),
+        (checked) => ({ ...checked, partition, service: service.name, server: serverOf(service.name, known) }),
       ),
   )
 }, Effect.scoped)
 
-/** It checks all partitions before it changes any. */
-export const accept = Effect.fnUntraced(function* (access: ClusterAccess) {
+/**
+ * It checks all partitions before it changes any. No check of stored actors covers those that another version creates later. So
+ * only one version may serve, unless the operator knows that both have the same results.
+ */
+export const accept = Effect.fnUntraced(function* (access: ClusterAccess, hasSameResults: boolean) {
   if ((yield* Extensions).services.length === 0) return yield* refuse("run this command with your own program")
   const partitions = yield* allPartitions
   const all = (yield* Effect.forEach(partitions, (partition) => check(access, partition))).flat()
@@ -50,10 +73,17 @@ export const accept = Effect.fnUntraced(function* (access: ClusterAccess) {
   for (const { partition, problem, service } of all) {
     if (problem !== undefined) return yield* refuse(`in partition ${partition.number}, ${service}: ${problem}`)
   }
+  for (const { partition, replacement, server, service } of hasSameResults ? [] : all) {
+    if (replacement !== undefined && server !== undefined) return yield* stillServing(service, partition, server)
+  }
   const accepted = new Set<string>()
-  for (const { acceptable, partition, service } of all) {
+  for (const { acceptable, partition, replacement, service } of all) {
     if (acceptable === undefined) continue
-    const note = Effect.flatMap(Partitions.client, ({ Accept }) => Accept({ service, ...acceptable }))
+    const sole = hasSameResults ? undefined : replacement
+    const note = Effect.flatMap(
+      Partitions.client,
+      ({ Accept }) => Accept({ service, ...acceptable, ...sole && { sole } }),
+    )
     yield* Effect.catchTag(atPartition(partition, note), "Rejected", ({ problem }) => tooOld(partition, problem))
     accepted.add(service)
   }

@@ -14,7 +14,7 @@ import type { OwnPartition } from "../../replicated/machine/service/Service.ts"
 import { costOfRow, type Work } from "../../replicated/machine/snapshot/Work.ts"
 import type { State } from "../state.ts"
 import { mayBeDoubled, mayReplace, type Misplacement, misplacementOf, sampleOf } from "./fit.ts"
-import type { Placement } from "../../replicated/machine/service/Placement.ts"
+import type { Identity, Placement } from "../../replicated/machine/service/Placement.ts"
 
 /** How a version of a service fits the data of one partition. */
 export interface Checked {
@@ -24,6 +24,8 @@ export interface Checked {
   readonly misplacement?: string | undefined
   /** What an operator has yet to accept: the fingerprint, and a digest of the strays. */
   readonly acceptable?: { readonly fingerprint: string; readonly strays: number } | undefined
+  /** Present if that is another partition key than the noted ones. */
+  readonly replacement?: Pick<Identity, "source" | "fingerprint"> | undefined
   /** Describes the rows that an earlier release has put here by the order of a key's fields. */
   readonly strays: ReadonlyArray<string>
 }
@@ -95,7 +97,7 @@ export function* checkPlacement(machine: Installed, ownership: Owned | undefined
     const cure = "go back to the earlier partitionKey"
     return { problem: `this version would look for ${found.first[0]} in another partition: ${cure}`, strays: [] }
   }
-  const fingerprint = Result.getOrThrow(placement.identity()).exact
+  const { exact: fingerprint, ...identity } = Result.getOrThrow(placement.identity())
   const acceptable = misplacement !== undefined || isUnseen ? { fingerprint, strays: found.digest } : undefined
-  return { misplacement: misplacement?.why, acceptable, strays: found.asStrays }
+  return { misplacement: misplacement?.why, acceptable, replacement: misplacement && identity, strays: found.asStrays }
 }

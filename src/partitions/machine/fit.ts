@@ -58,7 +58,9 @@ const isKnown = ({ exact, fingerprint }: Identity, sample: Sample): boolean => {
 
 const changed = (name: string, { source = "left out" }: Sample): string =>
   `this version gives "${name}" another partitionKey, or changes a function or constant that it uses. That cannot change ` +
-  `after a split. The data is kept: go back to the earlier helpers, tables and compiler, and to the partitionKey that was ${source}`
+  `after a split. The data is kept: go back to the earlier helpers, tables and compiler, and to the partitionKey that was ${
+    source.replace(/ {2,}/g, " ")
+  }`
 
 /** `undefined` if this version will look for its actors in their own partitions. */
 export const misplacementOf = (service: Placed, samples: Samples): Misplacement | undefined => {
