@@ -87,13 +87,25 @@ const inspect = Effect.fnUntraced(function* ({ slots, snapshot: { end, parts } }
   return yield* Effect.orDie(inSlices(preflight(program, snapshot, slots.flat(), room, watchdog), rest))
 })
 
+/** The services that the operator has dropped on purpose. */
+type Retired = ReadonlyArray<string>
+
+const excusing = (retired: Retired) => (finding: Finding): Finding => {
+  const { isDropped, service, text } = finding
+  if (isDropped !== true || service === null) return finding
+  return retired.includes(service)
+    ? { ...finding, fails: false }
+    : { ...finding, text: `${text}. If you have dropped it on purpose, pass --retired ${service}` }
+}
+
 /** Prints the findings in one cluster, and returns them. */
 const check = Effect.fnUntraced(
-  function* ({ cluster, protocol, time }: Omit<Backup, "kept">, decided: Decided, room: Room) {
+  function* ({ cluster, protocol, time }: Omit<Backup, "kept">, decided: Decided, room: Room, retired: Retired) {
     const { slots, snapshot: { end } } = decided
     const inData = yield* inspect(decided, room)
     const runsCalls = (yield* Logs).some((log) => log.name === protocol && allPropose(log))
-    const found = runsCalls ? { ...inData, findings: [...inData.findings, ofManyLeaders] } : inData
+    const findings = [...inData.findings.map(excusing(retired)), ...runsCalls ? [ofManyLeaders] : []]
+    const found = { ...inData, findings }
     yield* print(
       { cluster, time, ...found },
       ({ part }) =>
@@ -114,12 +126,12 @@ const explainedAt = (from: string) =>
   Effect.mapError((problem: string) => new NotChecked({ problem: `"${from}": ${problem}` }))
 
 /** Checks against a backup of any kind. */
-export const ofBackup = Effect.fnUntraced(function* (from: string, until: Until | undefined) {
+export const ofBackup = Effect.fnUntraced(function* (from: string, until: Until | undefined, retired: Retired) {
   yield* checkProgram
   const explained = explainedAt(from)
   const checkOne = Effect.fnUntraced(function* (partition: number | undefined) {
     const backup = yield* explained(open(from, until, partition))
-    return yield* check(backup, yield* explained(decidedOf(backup)), yield* roomOf([]))
+    return yield* check(backup, yield* explained(decidedOf(backup)), yield* roomOf([]), retired)
   }, Effect.scoped)
   const all = yield* Effect.forEach(yield* explained(partitionsIn(from)), checkOne)
   if (isPartial(all.map(({ partition }) => partition))) yield* printError(onlyOne)
@@ -135,7 +147,7 @@ export const ofSoleNode = Effect.fnUntraced(function* (directory: string) {
   return (yield* inspect(decided, yield* roomOf([]))).findings
 }, Effect.scoped)
 
-const ofRunning = Effect.fnUntraced(function* (access: Access) {
+const ofRunning = Effect.fnUntraced(function* (access: Access, retired: Retired) {
   const { decided, header } = yield* Effect.catchTag(
     fetchBackup(access),
     "NotFetched",
@@ -144,13 +156,13 @@ const ofRunning = Effect.fnUntraced(function* (access: Access) {
   const nodes = (yield* atPartition(access.partition, ReplicatedClient.use(({ status }) => status))).flatMap((
     { status },
   ) => Result.isSuccess(status) ? [status.success] : [])
-  return yield* check({ ...header, cluster: header.cluster.name }, decided, yield* roomOf(nodes))
+  return yield* check({ ...header, cluster: header.cluster.name }, decided, yield* roomOf(nodes), retired)
 })
 
 /** Checks against the running cluster, one partition after the other. */
-export const ofCluster = Effect.fnUntraced(function* (access: ClusterAccess) {
+export const ofCluster = Effect.fnUntraced(function* (access: ClusterAccess, retired: Retired) {
   yield* checkProgram
-  const all = yield* Effect.forEach(yield* allClusters, (partition) => ofRunning({ ...access, partition }))
+  const all = yield* Effect.forEach(yield* allClusters, (partition) => ofRunning({ ...access, partition }, retired))
   if (isPartial(all.map(({ partition }) => partition))) return yield* Effect.fail(new Error(hasSplit))
   return yield* conclude(all)
 })

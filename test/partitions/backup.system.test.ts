@@ -209,6 +209,17 @@ scenario(
   },
 )
 
+scenario("preflight fails a program that drops a type, unless the operator names that type", function* () {
+  const zero = yield* start("zero")
+  yield* zero.purse(first).Add({ amount: 1 })
+  const without = (...retired: ReadonlyArray<string>) =>
+    succeed("preflight", ...retired.flatMap((name) => ["--retired", name]), ...zero.flags)
+  expect(yield* without("Wallet", "Purse")).toMatch(/note {3}Purse: this program lacks.*can read all/s)
+  expect(yield* without("Wallet")).toMatch(/FAILS {2}Purse: .*pass --retired Purse.*has not passed/s)
+  expect(process.exitCode).toBe(1)
+  process.exitCode = 0
+})
+
 scenario("followers and preflight cover all partitions, or say that they do not", function* () {
   const [zero, set, file, keys] = [yield* start("zero"), newPath(), newPath(), keysIn(0, 256, 20)]
   const follow = (...flags: ReadonlyArray<string>) => ["backup", "--follow", newPath(), ...zero.flags, ...flags]

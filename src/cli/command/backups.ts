@@ -117,14 +117,19 @@ export const preflightCommand = Command.make(
       Flag.optional,
     ),
     until,
+    retired: text(
+      "retired",
+      "SERVICE",
+      "A service or type of actor that the program has dropped on purpose. You can repeat it",
+    ).pipe(Flag.atLeast(0)),
   },
-  Effect.fnUntraced(function* ({ from, until: given, ...at }) {
+  Effect.fnUntraced(function* ({ from, retired, until: given, ...at }) {
     const until = yield* untilOf(given, Option.isSome(from))
     const { ofBackup, ofCluster } = yield* runCommand(Modules.preflight)
     exitWith(
       yield* Option.isSome(from)
-        ? runCommand(ofBackup(from.value, until))
-        : asClient(at, Effect.flatMap(accessOf(at), ofCluster)),
+        ? runCommand(ofBackup(from.value, until, retired))
+        : asClient(at, Effect.flatMap(accessOf(at), (access) => ofCluster(access, retired))),
     )
   }),
 ).pipe(

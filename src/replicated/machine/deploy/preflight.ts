@@ -39,6 +39,8 @@ export interface Finding {
   readonly text: string
   /** Present if the data is unreadable because the key of its actors has changed. No migration mends that. */
   readonly hasOtherKeys?: true
+  /** Present if the program lacks the service. */
+  readonly isDropped?: true
 }
 
 /** What a deploy would meet, and how much was looked at. */
@@ -253,6 +255,7 @@ export function* preflight(
         kind: "unserved",
         fails: true,
         text: "this program lacks the service. Its data would be kept, but its calls would fail",
+        isDropped: true,
       })
       continue
     }
