@@ -37,7 +37,7 @@ export const make = <
   checkOptions(`the job "${workflow._tag}"`, options, { migrations: "array" }, "all")
   const attempt = (payload: Payload["Type"], { begin: onSuspended, hasWaited, identify, isCancelled }: Waiting) =>
     workflow.executionId(payload).pipe(
-      Effect.map(identify),
+      Effect.flatMap(identify),
       Effect.tap((id) => isCancelled ? workflow.interrupt(id) : Effect.void),
       Effect.map((executionId) => ({ executionId, isStarted: hasWaited || isCancelled, onSuspended })),
       Effect.flatMap((starter) => Effect.provideService(workflow.execute(payload), Starter, starter)),

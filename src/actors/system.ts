@@ -42,6 +42,7 @@ export const whenFull: WhenFull<Procedures> = {
   _purge: letIn,
   _claim: letIn,
   _renew: letIn,
+  _identify: letIn,
   _report: letIn,
   _finish: letIn,
   _adopt: letIn,

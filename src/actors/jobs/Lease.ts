@@ -32,6 +32,10 @@ export interface Owner {
 /** Why an attempt must stop: its job no longer wants it, or another one may soon begin. */
 export type Recall = "withdrawn" | "expired"
 
+/** Repeats a call. The end of the lease interrupts that. */
+const untilAnswered = <A, E>(call: Effect.Effect<A, E>): Effect.Effect<A> =>
+  call.pipe(Effect.sandbox, Effect.retry(Schedule.spaced("200 millis")), Effect.orDie)
+
 export class Lease {
   private readonly held: Held
   private readonly trustedMs: number
@@ -74,6 +78,14 @@ export class Lease {
     return transfers.inPieces(actor, length, readAll)
   }
 
+  /** Stores the id of the job's work elsewhere. If the attempt must not go on, this waits until `keep` says so. */
+  identify(workId: string): Effect.Effect<void> {
+    return Effect.suspend(() => this.owner.client._identify({ ...this.held, workId })).pipe(
+      untilAnswered,
+      Effect.flatMap((mayGoOn) => mayGoOn ? Effect.void : Effect.never),
+    )
+  }
+
   /** Says that the attempt is no longer alone in its process. If that fails, other jobs still have to go on. */
   get acquit(): Effect.Effect<void> {
     const told = Effect.suspend(() => this.owner.client._renew({ ...this.held, isAlone: false }))
@@ -108,7 +120,7 @@ export class Lease {
       const sentMs = monotonicMs(this.clock)
       const renewed = this.owner.client._renew({ ...this.held, isAlone: true })
       return Effect.map(renewed, (isHeld) => ({ isHeld, sentMs }))
-    }).pipe(Effect.sandbox, Effect.retry(Schedule.spaced("200 millis")), Effect.orDie)
+    }).pipe(untilAnswered)
     return Effect.gen({ self: this }, function* () {
       while (true) {
         yield* Effect.sleep(Math.max(0, this.grantedMs + renewalMs - monotonicMs(this.clock)))

@@ -75,7 +75,7 @@ export const Progress = Schema.Struct({
   interruptions: Schema.optionalKey(Schema.Natural),
   /** Present once an attempt has given up its place. See `Waiting.ts`. */
   hasWaited: Schema.optionalKey(Schema.Literal(true)),
-  /** The id of its work elsewhere, once an attempt has reported that. */
+  /** The id of its work elsewhere, once an attempt is about to start that. */
   workId: Schema.optionalKey(Schema.String),
   /** Present if it was cancelled, but an attempt has yet to stop its work elsewhere. It is how the job then ends. */
   cancellation: Schema.optionalKey(Ending),

@@ -135,12 +135,6 @@ type Conclusion =
 
 const ended = (ending: Ending): Extract<Outcome, { readonly _tag: "Ended" }> => ({ _tag: "Ended", ending })
 
-/** The next attempt must find the same work elsewhere. */
-const withWorkId = (conclusion: Conclusion, workId: string | undefined): Conclusion =>
-  workId !== undefined && (conclusion._tag === "Waits" || conclusion._tag === "Interrupted")
-    ? { ...conclusion, workId }
-    : conclusion
-
 const notBegun: Conclusion = { _tag: "Declined", fault: null }
 
 /** The place of an attempt among the workers. */
@@ -210,12 +204,11 @@ export class Runner {
 
   private perform(job: Claimed, lease: Lease, { displaced, onEnd, onWaiting }: Place) {
     let conclusion: Conclusion = { _tag: "Interrupted" }
-    let { workId } = job
-    const report = Effect.suspend(() => this.report(job, lease, withWorkId(conclusion, workId)))
+    const report = Effect.suspend(() => this.report(job, lease, conclusion))
     const waiting: Waiting = {
       hasWaited: job.hasWaited === true,
       isCancelled: job.cancellation !== undefined,
-      identify: (id) => workId ??= id,
+      identify: (id) => job.workId === undefined ? Effect.as(lease.identify(id), id) : Effect.succeed(job.workId),
       begin: Effect.sync(() => {
         conclusion = { _tag: "Waits", pauseMs: 0 }
         onWaiting()

@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { Context, Effect, identity } from "effect"
+import { Context, Effect } from "effect"
 import { violated } from "../../internal/invariant.ts"
 import { type Work, type Worker, works } from "./Work.ts"
 
@@ -14,16 +14,16 @@ export interface Waiting {
   /** Whether this attempt must stop the work. Unless the work still has a result, the job then ends as cancelled. */
   readonly isCancelled: boolean
   /**
-   * Takes the id that this version would give the work, and returns the one that counts. That is the id which an earlier attempt has
-   * left behind, since a deploy may have changed how it is made.
+   * Takes the id that this version would give the work, and returns the one that counts. The first attempt stores its own before it
+   * starts the work, since a deploy may change how the id is made.
    */
-  readonly identify: (id: string) => string
+  readonly identify: (id: string) => Effect.Effect<string>
   /** From now on, this attempt only waits. */
   readonly begin: Effect.Effect<void>
 }
 
 export const Waiting: Context.Reference<Waiting> = Context.Reference<Waiting>("@synod/synod/actors/jobs/Waiting", {
-  defaultValue: () => ({ hasWaited: false, isCancelled: false, identify: identity, begin: Effect.void }),
+  defaultValue: () => ({ hasWaited: false, isCancelled: false, identify: Effect.succeed, begin: Effect.void }),
 })
 
 const waiters = new WeakSet<Work>()

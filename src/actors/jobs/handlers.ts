@@ -208,6 +208,14 @@ export const handlersOf = (type: Type): Handlers<Procedures, State, never> => {
       const job = Lifecycle.renewed(leased.job, leased.lease, isAlone, partitionOf(call), yield* nowOf(call))
       return [withSystem(state, { outbox: Table.set(state.system.outbox, job) }), leased.mayGoOn]
     },
+    *_identify(state, { workId, ...held }, call) {
+      const leased = leasedAt(state, held, call)
+      if (leased?.mayGoOn !== true) return [state, false]
+      return [
+        withSystem(state, { outbox: Table.set(state.system.outbox, Lifecycle.changed(leased.job, { workId })) }),
+        true,
+      ]
+    },
     *_report(state, { outcome, ...held }, call) {
       const job = jobAt(state, held, call)
       if (job === undefined) return [state, false]

@@ -212,8 +212,7 @@ function interrupted(type: Type, outbox: Outbox, job: Begun, now: Now): Program<
 }
 
 /** Takes the outcome of the attempt that holds the lease. */
-export function* settle(type: Type, outbox: Outbox, given: Begun, outcome: Outcome, now: Now): Program<Outbox> {
-  const job = "workId" in outcome ? changed(given, { workId: outcome.workId }) : given
+export function* settle(type: Type, outbox: Outbox, job: Begun, outcome: Outcome, now: Now): Program<Outbox> {
   const { aloneMs: _aloneMs, interruptions: _interruptions, isLost: _isLost, ...cleared } = job.progress
   if (cleared.stage._tag === "Stopping") return yield* stopped(type, outbox, job, cleared.stage.ending, now)
   switch (outcome._tag) {

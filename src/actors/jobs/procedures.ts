@@ -95,9 +95,9 @@ export const Outcome = Schema.Union([
   Schema.TaggedStruct("Ended", { ending: Ending }),
   Schema.TaggedStruct("Failed", { error: Schema.String, pauseMs: Schema.Natural, history: History }),
   /** It was told to stop, or its worker stops. */
-  Schema.TaggedStruct("Interrupted", { workId: Schema.optionalKey(Schema.String) }),
+  Schema.TaggedStruct("Interrupted", {}),
   /** It has only waited, and gives up its place. See `Waiting.ts`. */
-  Schema.TaggedStruct("Waits", { pauseMs: Schema.Natural, workId: Schema.optionalKey(Schema.String) }),
+  Schema.TaggedStruct("Waits", { pauseMs: Schema.Natural }),
   /** It has called `exit`, and was stopped in place of its process. */
   Schema.TaggedStruct("Exited", {}),
   /** It has not begun, so it does not count. With a `fault`, the worker cannot read the job. */
@@ -141,6 +141,8 @@ const OfJob = RpcGroup.make(
   // Both answer whether the attempt may go on.
   Rpc.make("_holds", { payload: Held, success: Schema.Boolean }).annotate(ReadOnly, true),
   Rpc.make("_renew", { payload: { ...Held.fields, isAlone: Schema.Boolean }, success: Schema.Boolean }),
+  // Stores the id of the job's work elsewhere. Answers whether the attempt may go on.
+  Rpc.make("_identify", { payload: { ...Held.fields, workId: Schema.String }, success: Schema.Boolean }),
   // Answers whether the attempt still had its lease.
   Rpc.make("_report", { payload: { ...Held.fields, outcome: Outcome }, success: Schema.Boolean }),
   // Ends a job without a ticket, as tests and the workers of older versions do.

@@ -66,9 +66,9 @@ const Rekeyed = Workflow.make("Nap", {
   success: Schema.String,
   idempotencyKey: ({ id }) => `new ${id}`,
 })
-inCluster("a job finds its execution after a deploy has changed the idempotency key", function* () {
+inCluster("a job finds its execution after a crash, although a deploy has changed the idempotency key", function* () {
   yield* start(["rekeyed"], 20_000)
-  yield* Effect.delay((yield* startProcess("old", apart.services[0])).stop, 1000)
+  yield* Effect.delay((yield* startProcess("old", apart.services[0])).kill, 1000)
   yield* startProcess("new", programOf(untaken(WorkflowJob.make(Rekeyed))).services[0])
   expect(yield* Effect.delay(textsOf("ann"), "40 seconds")).toEqual(["rekeyed"])
   expect(ended.filter((id) => id === "rekeyed")).toHaveLength(1)
