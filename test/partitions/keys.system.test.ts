@@ -29,7 +29,10 @@ const key = Schema.Struct({
   site: Schema.String.check(Schema.isPattern(/^home$/)),
   name: Schema.String,
 })
-const rpcs = RpcGroup.make(Rpc.make("Join", { success: Schema.Int }))
+const rpcs = RpcGroup.make(
+  Rpc.make("Join", { success: Schema.Int }),
+  Rpc.make("Count", { success: Schema.Int }).annotate(ReadOnly, true),
+)
 type PartitionKey = NonNullable<Actor.Options<typeof key.Type, never>["partitionKey"]>
 
 const Room = Actor.make("Room", { key, rpcs, partitionKey: "team" })
@@ -38,7 +41,7 @@ const rooms = (partitionKey: PartitionKey, migrations: ReadonlyArray<Migration.M
     migrations,
     state: Schema.Int,
     initial: 0,
-    handlers: { Join: (_, room) => room.update((count) => count + 1) },
+    handlers: { Join: (_, room) => room.update((count) => count + 1), Count: (_, room) => room.state },
   })
 
 const hallOf = (team: string) => ({ team, site: "home", name: "hall" })
@@ -159,19 +162,25 @@ scenario("an operator can accept a rewritten function, unless a stored actor wou
   expect(yield* Effect.provide(joinAll([fourth]), zero.context)).toEqual([teams.includes(fourth) ? 3 : 2])
 })
 
-scenario("a key that is accepted after its deploy is the only one that may serve", function* () {
-  const earlier: PartitionKey = ({ team }) => team.replace(/^www\./, "")
-  const [zero, one] = yield* splitTwo(earlier)
-  yield* Effect.provide(joinAll([first, fourth]), zero.context)
-  const deploy = (node: Node) => Effect.andThen(node.stop, node.startAgain([purses(), rooms("team")]))
-  yield* deploy(zero)
-  const accept = runWith("team", zero, "partitions", "accept")
-  expect(yield* accept).toMatch(/of partition 1 may still serve Room.*--same-results.*exit 1/s)
-  yield* deploy(one)
-  expect(yield* until(accept, (said) => said.endsWith("exit 0"))).toContain("of Room may serve now")
-  expect(yield* Effect.provide(joinAll([first, fourth]), zero.newClient)).toEqual([2, 2])
-  expect(yield* runWith(earlier, zero, "preflight")).toMatch(/FAILS.*synod partitions accept.*exit 1/s)
-})
+scenario(
+  "a key that is accepted after its deploy is the only one that may serve, and live queries wait for it",
+  function* () {
+    const earlier: PartitionKey = ({ team }) => team.replace(/^www\./, "")
+    const [zero, one] = yield* splitTwo(earlier)
+    yield* Effect.provide(joinAll([first, fourth]), zero.context)
+    const deploy = (node: Node) => Effect.andThen(node.stop, node.startAgain([purses(), rooms("team")]))
+    yield* deploy(zero)
+    const counts = Stream.runHead(Room.live(hallOf(first)).Count())
+    const followed = yield* Effect.forkScoped(Effect.provide(counts, zero.newClient))
+    const accept = runWith("team", zero, "partitions", "accept")
+    expect(yield* accept).toMatch(/of partition 1 may still serve Room.*--same-results.*exit 1/s)
+    yield* deploy(one)
+    expect(yield* until(accept, (said) => said.endsWith("exit 0"))).toContain("of Room may serve now")
+    expect(yield* Fiber.join(followed)).toMatchObject({ value: 1 })
+    expect(yield* Effect.provide(joinAll([first, fourth]), zero.newClient)).toEqual([2, 2])
+    expect(yield* runWith(earlier, zero, "preflight")).toMatch(/FAILS.*synod partitions accept.*exit 1/s)
+  },
+)
 
 scenario("an operator can accept a name in place of a function that a factory has made", function* () {
   const by = (field: "team" | "name"): PartitionKey => (own) => own[field]
@@ -220,10 +229,14 @@ scenario("a backup is resumed under a migration and a rewritten function, which 
   )
   expect(yield* accept).toContain("run synod partitions resume")
   process.exitCode = 0
+  const followed = yield* Effect.forkScoped(
+    Effect.provide(Stream.runHead(Room.live(hallOf(first)).Count()), copies[0].context),
+  )
   const { code, err, out } = yield* resume(copies)
   expect(code, err).toBe(0)
   expect(out).toMatch(/Partition 1 cannot serve all its actors.*run "synod partitions accept"/s)
   expect(yield* accept).toContain("of Room may serve now")
+  expect(yield* Fiber.join(followed)).toMatchObject({ value: 10 })
   expect(yield* Effect.provide(joinAll([first, fourth]), copies[0].context)).toEqual([11, 11])
 })
 

@@ -127,7 +127,7 @@ export class PartitionState implements Ownership {
     const { misfits, own, state: { samples } } = this
     if (own === undefined || misfits.has(service)) return misfits.get(service)
     const why = misplacementOf(service, samples)?.why
-    const misfit = why === undefined ? waitOf(service, samples) : { why, isLasting: true }
+    const misfit = why === undefined ? waitOf(service, samples) : { why, isLasting: true, awaitsOperator: true }
     misfits.set(service, misfit)
     return misfit
   }
@@ -186,7 +186,9 @@ export class PartitionState implements Ownership {
   ): Obstacle | undefined {
     const { mode, number } = own
     if (mode === "spare") return pause(`partition ${number} ${Wire.whyIdle.spare}`)
-    if (mode !== "serving") return { why: `partition ${number} ${Wire.whyIdle[mode]}`, isLasting: true }
+    if (mode !== "serving") {
+      return { why: `partition ${number} ${Wire.whyIdle[mode]}`, isLasting: true, awaitsOperator: mode === "restored" }
+    }
     const misfit = this.misfitOf(service) ?? this.unchecked
     if (misfit !== undefined) return misfit
     if (bucket !== undefined) return contains(own, bucket) ? undefined : this.moved(service, bucket)

@@ -13,17 +13,28 @@ export interface Obstacle {
   readonly isLasting: boolean
   /** See `Unavailable` in `wire/messages.ts`. */
   readonly isPause?: boolean
+  /** Whether it is lasting, but an operator's command will end it. */
+  readonly awaitsOperator?: boolean
   readonly moved?: Moved
   readonly code?: RefusalCode
 }
 
 /** Refuses a request. During a deploy, another member may run a version that can serve it. */
-export const refusalFor = ({ isLasting, ...rest }: Obstacle, isDeploying: () => boolean): Omit<Unavailable, "id"> => ({
+export const refusalFor = (
+  { awaitsOperator: _, isLasting, ...rest }: Obstacle,
+  isDeploying: () => boolean,
+): Omit<Unavailable, "id"> => ({
   _tag: "Unavailable",
   ...isLasting && rest.moved === undefined && { code: "CannotServe" },
   ...rest,
   ...isLasting && (rest.moved !== undefined || rest.code !== undefined || !isDeploying()) && { isFinal: true },
 })
+
+/** Refuses a live query or a watch. Unlike a call, it waits for an operator. */
+export const refusalOfStream = (obstacle: Obstacle, isDeploying: () => boolean): Omit<Unavailable, "id"> => {
+  const { isFinal, ...refusal } = refusalFor(obstacle, isDeploying)
+  return isFinal !== true ? refusal : obstacle.awaitsOperator ? { ...refusal, isPause: true } : { ...refusal, isFinal }
+}
 
 /**
  * Keeps the client at this node, for when no other node could serve the request either. Moving on would pause all its other

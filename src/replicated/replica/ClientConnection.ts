@@ -17,7 +17,7 @@ import { type Answer, type Call, Close, decoded, type Entry, KeepAlive, Open } f
 import { recognise } from "../machine/callers/repeats.ts"
 import * as ClusterVersion from "../machine/log/ClusterVersion.ts"
 import { mustNotWait } from "../machine/MachineState.ts"
-import { inPlace, refusalFor } from "../machine/Obstacle.ts"
+import { inPlace, refusalFor, refusalOfStream } from "../machine/Obstacle.ts"
 import * as Provided from "../machine/callers/Provided.ts"
 import type { Fullness } from "../machine/service/Service.ts"
 import { nonceOfConnection } from "../machine/transactions/Room.ts"
@@ -300,12 +300,13 @@ export class ClientConnection implements Connection {
 
   /** The response to a query that has run, if this node must not give its answer. */
   private refusalOf(
-    { consistency, id }: messages.Query,
+    { consistency, id, isLive }: messages.Query,
     { located }: Accepted,
     { hasToldTime, obstacle }: Pick<Reading, "hasToldTime" | "obstacle">,
   ): messages.Response | undefined {
     if (obstacle !== undefined) {
-      const refusal = { ...refusalFor(this.with.explain(obstacle), this.with.isDeploying), id }
+      const refuse = isLive === true && !mustNotWait(located) ? refusalOfStream : refusalFor
+      const refusal = { ...refuse(this.with.explain(obstacle), this.with.isDeploying), id }
       return this.with.isAsGoodAsAny() ? inPlace(refusal, mustNotWait(located)) : refusal
     }
     const referral = hasToldTime && consistency !== "stale" ? this.with.readClock.referral() : undefined
@@ -317,7 +318,7 @@ export class ClientConnection implements Connection {
     const { isDeploying, machine } = this.with
     const watched = machine.services.get(request.service)
     const obstacle = watched && machine.ownership?.obstacleTo(watched.service, undefined, request)
-    if (obstacle !== undefined) this.respond({ ...refusalFor(obstacle, isDeploying), id: request.id })
+    if (obstacle !== undefined) this.respond({ ...refusalOfStream(obstacle, isDeploying), id: request.id })
     else if (guard === undefined) this.client.subscriptions.watch(request)
     else this.middleware.watch(request, guard)
   }
