@@ -2,9 +2,9 @@
 import { expect } from "@effect/vitest"
 import { Effect, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
-import { Actor, Migration } from "@synod/synod"
+import { Actor, Migration, Table } from "@synod/synod"
 import { TestCluster } from "@synod/synod/testing"
-import { Account, accounts, at, first, fourth, inCluster } from "./fixture.ts"
+import { Account, accounts, at, first, fourth, inCluster, second } from "./fixture.ts"
 
 const key = Schema.Struct({ team: Schema.String, name: Schema.String })
 const rpcs = RpcGroup.make(Rpc.make("Add", { payload: { n: Schema.Int }, success: Schema.Int }))
@@ -93,4 +93,29 @@ inCluster("a reversal takes all partitions back, whether or not their step has b
   yield* failInOne
   yield* deployIn([0, 1], toCents(Natural), toEuros)
   expect(yield* counts).toEqual([1, -1])
+}, options)
+
+// ---------------------------------------------------------------------------------------------------------------------
+// A step of the state that gives actors other keys.
+
+const Rooms = Table.schema(Schema.Struct({ actor: key, value: Schema.Int }), {
+  key: ({ actor }) => [actor.team, actor.name],
+})
+
+const renaming = (rename: (actor: typeof key.Type) => typeof key.Type) =>
+  Migration.state("rename", {
+    from: Schema.Struct({ actors: Rooms }),
+    to: Schema.Struct({ actors: Rooms }),
+    convert: ({ actors }) => ({
+      actors: Table.fromIterable(Rooms, Array.from(actors, (row) => ({ ...row, actor: rename(row.actor) }))),
+    }),
+  })
+
+inCluster("a step of the state may rename an actor within its partition, but not into another", function* () {
+  yield* add(first, 5)
+  yield* deployIn([0], renaming(({ name }) => ({ team: fourth, name })))
+  const { message } = yield* Effect.flip(Effect.delay(add(first), "10 seconds"))
+  expect(message).toMatch(/"rename".*cannot begin: the row .* of state.actors would belong to another partition/)
+  yield* deployIn([0], renaming(() => ({ team: second, name: second })))
+  expect(yield* Effect.delay(Effect.all([add(first, 0), add(second, 0)]), "10 seconds")).toEqual([0, 5])
 }, options)

@@ -79,8 +79,7 @@ export class LeaderEvaluator extends Evaluator {
     }
     this.active.find()
     const become = (service: ServiceInstance, state: StoredState) => this.commit([{ service, state, published: [] }])
-    const isSuspended = ({ service }: ServiceInstance) => this.followed?.suspendsUpkeep(service) === true
-    this.upkeep = new Upkeep(this.services.values(), this.transactions, become, isSuspended, this.surroundings)
+    this.upkeep = new Upkeep(this.services.values(), this.transactions, become, () => this.followed, this.surroundings)
     this.followOwnership()
   }
 

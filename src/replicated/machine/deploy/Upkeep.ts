@@ -10,6 +10,7 @@ import { type Key, spanOf } from "../../../model/table/Key.ts"
 import type { Row, Rows } from "../../../model/table/Rows.ts"
 import type { Context } from "../codec/Codec.ts"
 import { type TableCodec, without } from "../codec/TableCodec.ts"
+import type { Ownership } from "../Ownership.ts"
 import type { ServiceInstance } from "../ServiceInstance.ts"
 import { withPart } from "../stored/Stored.ts"
 import { StoredState } from "../stored/StoredState.ts"
@@ -181,21 +182,21 @@ export class Upkeep {
   /** What a state becomes when its migrations begin. It is kept while the rows of transactions take several slices. */
   private readonly migrated = new WeakMap<StoredState, StoredState>()
   private readonly become: (service: ServiceInstance, state: StoredState) => void
-  private readonly isSuspended: (service: ServiceInstance) => boolean
+  private readonly ownership: () => Ownership | undefined
   private readonly resources: Resources
 
   constructor(
     services: Iterable<ServiceInstance>,
     transactions: Transactions,
     become: Upkeep["become"],
-    isSuspended: Upkeep["isSuspended"],
+    ownership: Upkeep["ownership"],
     resources: Resources,
   ) {
     this.backfills = new Map(Array.from(services, (service) => [service, new Backfill(resources)]))
     this.open = new Map(this.backfills)
     this.transactions = new OpenTransactions(transactions)
     this.become = become
-    this.isSuspended = isSuspended
+    this.ownership = ownership
     this.resources = resources
     if (transactions.open.size > 0) this.review(this.backfills.keys())
   }
@@ -246,7 +247,8 @@ export class Upkeep {
       if (this.transactions.holdUp(name, pending)) continue
       const mayBeLong = pending.some(({ table }) => table === undefined)
       const { permits, room } = this.resources.allowance
-      if (mayBeLong && permits === "nothing") continue
+      // A sweep would delete a row that a step of the state moves into its buckets.
+      if (mayBeLong && (permits === "nothing" || this.ownership()?.own?.isSweeping === true)) continue
       return { mayBeLong, run: () => this.migrate(service, new Meter(room)) }
     }
     return undefined
@@ -264,6 +266,10 @@ export class Upkeep {
     return undefined
   }
 
+  private isSuspended({ service }: ServiceInstance): boolean {
+    return this.ownership()?.suspendsUpkeep(service) === true
+  }
+
   private named(name: string): readonly [ServiceInstance, Backfill] {
     return this.backfills.entries().find(([{ service }]) => service.name === name) ??
       violated(`there is no service "${name}"`)
@@ -272,7 +278,7 @@ export class Upkeep {
   /** Begins the pending migrations, once the rows of open transactions have passed them. */
   private migrate(service: ServiceInstance, meter: Meter): void {
     const before = storedStateOf(service)
-    const state = this.migrated.get(before) ?? before.migrated(meter)
+    const state = this.migrated.get(before) ?? before.migrated(meter, this.ownership()?.own)
     this.migrated.set(before, state)
     if (state.obstacle !== undefined) return this.become(service, state)
     const version = { service: service.service, state }

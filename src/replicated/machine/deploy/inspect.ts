@@ -6,6 +6,7 @@
  */
 import { Result } from "effect"
 import { counted } from "../../../internal/counted.ts"
+import type { Range } from "../../../model/Partition.ts"
 import { NotStorable } from "../../../model/storable/freeze.ts"
 import { partAt } from "../../../model/storable/Storable.ts"
 import { collision, isNote } from "../../../model/table/Definition.ts"
@@ -212,8 +213,8 @@ const unnamedIn = ({ hiddenTables }: StoredState): ReadonlyArray<string> =>
  * Inspects a state as it would be once its pending migrations have begun. Ahead of a deploy, it cannot wait for new indexes.
  * Otherwise it leaves a step that is too much for the meter to the leader.
  */
-export function* inspect(present: StoredState, isAhead = false, meter: Meter = new Meter()): Work<Report> {
-  const state = present.migrated(meter)
+export function* inspect(present: StoredState, isAhead = false, meter: Meter = new Meter(), own?: Range): Work<Report> {
+  const state = present.migrated(meter, own)
   // That has converted a row, which may have taken long.
   if (state !== present) yield 0
   const tables: Array<TableReport> = []

@@ -260,7 +260,7 @@ export function* preflight(
       continue
     }
     const meter = new Meter(room)
-    const report = yield* inspect(storedStateOf(instance), true, meter)
+    const report = yield* inspect(storedStateOf(instance), true, meter, machine.ownership?.own)
     const needs = report.obstacle === undefined ? meter.needs : { memoryBytes: 0, diskBytes: 0 }
     grown += report.tables.reduce((sum, { rewritten: { after, before } }) => sum + after - before, needs.diskBytes)
     rewritten += report.tables.reduce((sum, { rewritten: { before } }) => sum + before, needs.diskBytes)

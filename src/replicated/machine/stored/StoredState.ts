@@ -7,6 +7,7 @@
 import { Result } from "effect"
 import { invariant } from "../../../internal/invariant.ts"
 import * as StructuredText from "../../../internal/structuredText.ts"
+import type { Range } from "../../../model/Partition.ts"
 import { partAt } from "../../../model/storable/Storable.ts"
 import type { Key } from "../../../model/table/Key.ts"
 import { lentRows, noKeys, Row, type Rows, type Stored } from "../../../model/table/Rows.ts"
@@ -16,6 +17,7 @@ import type { PlacedTable } from "../codec/Codecs.ts"
 import { limitsAt } from "../codec/StateLimits.ts"
 import type { TableCodec } from "../codec/TableCodec.ts"
 import type { Migration } from "../deploy/Migration.ts"
+import { checkOwned } from "../deploy/ownedRows.ts"
 import { bytesOf, Meter, type Resources } from "../deploy/room.ts"
 import type { Obstacle, Obstacles } from "../Obstacle.ts"
 import { type Compiled, hasTimeLimits } from "../service/Procedure.ts"
@@ -151,9 +153,12 @@ export class StoredState extends State implements Data {
     return this.stored === undefined ? [] : this.service.migrations.pendingAfter(this.migrations)
   }
 
-  /** The state once they have all begun. If one fails or has no room, or the result does not fit the program, none does. */
-  migrated(meter: Meter = new Meter()): StoredState {
-    const { migrations, name: service } = this.service
+  /**
+   * The state once they have all begun. If one fails or has no room, or the result does not fit the program, none does. `own` is
+   * the range of its partition, if there are several.
+   */
+  migrated(meter: Meter = new Meter(), own?: Range): StoredState {
+    const { migrations, name: service, placement } = this.service
     const refused = (name: string, fault: string) => {
       const same = this.withData(this)
       same.loaded = {
@@ -166,6 +171,8 @@ export class StoredState extends State implements Data {
     let view: Pair | undefined
     const last = this.pending.at(-1)
     if (stored === undefined || last === undefined) return this
+    const original = stored
+    const lastOfState = this.pending.findLast(({ table }) => table === undefined)
     for (const migration of this.pending) {
       try {
         const before: Stored = stored
@@ -174,6 +181,7 @@ export class StoredState extends State implements Data {
           () => migrations.begin(migration, before, (part) => meter.load(part)),
         )
         if (migration.table === undefined) meter.add(stored, before)
+        if (migration === lastOfState && own && placement) checkOwned(stored, original, placement, own)
         if (migration === last) view = this.checkedView(stored)
       } catch (error) {
         return refused(migration.name, faultOf(error))

@@ -299,8 +299,8 @@ export class Compatibility {
 
   /** An inspection begins with a trial of the pending migrations. This notes if that is slow. */
   private *timed(service: ServiceInstance, meter: Meter): Work<Report> {
-    const { turns } = this.with
-    const work = inspect(storedStateOf(service), false, meter)
+    const { machine, turns } = this.with
+    const work = inspect(storedStateOf(service), false, meter, machine.ownership?.own)
     const beganMs = turns.nowMs()
     const first = work.next()
     if (turns.nowMs() - beganMs >= slowTrialMs) this.slow.add(service)
