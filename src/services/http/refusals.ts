@@ -6,7 +6,8 @@
  * @module
  */
 import { isAscii, isUtf8 } from "node:buffer"
-import { Effect, type Layer } from "effect"
+import { Effect, type Layer, Option, Schema } from "effect"
+import * as HttpBody from "effect/http/HttpBody"
 import { hasBody } from "effect/http/HttpMethod"
 import * as HttpRouter from "effect/http/HttpRouter"
 import { isHttpServerError } from "effect/http/HttpServerError"
@@ -103,6 +104,26 @@ const checkBody = ({ arrayBuffer, headers }: HttpServerRequest) =>
  */
 const isInexact = (url: string): boolean => /^[^?]*([;#]|\/\/|\/(\?|$))/.test(url)
 
+const readUncoded = Schema.decodeOption(Schema.fromJsonString(Schema.StructWithRest(
+  Schema.Struct({
+    type: Schema.Literal(ProblemDetails.blankType),
+    code: Schema.optionalKey(Schema.Never),
+  }),
+  [Schema.Record(Schema.String, Schema.Json)],
+)))
+
+/** Effect's own refusals have no code, and Effect 4.2.1 answers a wrong type of content with plain text. */
+const completed = (response: HttpServerResponse.HttpServerResponse): HttpServerResponse.HttpServerResponse => {
+  const { body, headers, status } = response
+  if (headers["content-type"] !== ProblemDetails.contentType) {
+    return status === noJson.status ? ProblemDetails.toResponse(noJson) : response
+  }
+  const uncoded = body._tag === "Uint8Array" ? readUncoded(new TextDecoder().decode(body.body)) : Option.none()
+  if (Option.isNone(uncoded)) return response
+  const problem = JSON.stringify({ ...uncoded.value, code: blank(status, "").code })
+  return HttpServerResponse.setBody(response, HttpBody.text(problem, ProblemDetails.contentType))
+}
+
 /**
  * Answers requests that no endpoint can handle: the method or path is unknown, the path is escaped incorrectly, the key is invalid, or the
  * body is not JSON, is compressed or has another encoding.
@@ -126,10 +147,7 @@ export const layer: Layer.Layer<never, never, HttpRouter.HttpRouter> = HttpRoute
       if (retry !== undefined) {
         return HttpServerResponse.text(retry.text, retry)
       }
-      // Effect 4.2.1 answers this with plain text.
-      return response.status === noJson.status && response.headers["content-type"] !== ProblemDetails.contentType
-        ? ProblemDetails.toResponse(noJson)
-        : response
+      return completed(response)
     }),
   { global: true },
 )

@@ -140,7 +140,7 @@ describe("the key-value store by HTTP", () => {
           ] as const
         ) {
           const answer = yield* ask(what, body)
-          expect({ what, ...answer }).toMatchObject({ what, status: 400 })
+          expect({ what, ...answer }).toMatchObject({ what, status: 400, body: { code: "BadRequest" } })
         }
         expect(yield* ask("PUT /v1/kv/a", { value: 1 })).toMatchObject({
           type: "application/problem+json",
