@@ -14,6 +14,7 @@ import {
   restore,
   resume,
   scenario,
+  splitOff,
   start,
   startTwo,
   succeed,
@@ -47,6 +48,16 @@ scenario("a backup from before a split that another partition knows of is not re
   const { err } = yield* resume([zero, yield* restore(set, 1)], "--accept-loss")
   expect(err).toMatch(/nothing was resumed, because partition 0 knows of partition 2.*from one backup/)
 })
+
+scenario(
+  "resume has nothing to do for a cluster that has never split, and needs all partitions of one that has",
+  function* () {
+    const zero = yield* start("zero")
+    expect(yield* resume([zero])).toMatchObject({ code: 0, out: expect.stringContaining("is the only partition") })
+    yield* splitOff(zero)
+    expect((yield* resume([zero])).err).toContain("only one partition is named")
+  },
+)
 
 scenario("partitions that have all moved say how to find each other, and then do", function* () {
   const [ofZero, ofOne] = [{ directory: temporaryDirectory() }, { directory: temporaryDirectory(), partition: 1 }]

@@ -47,7 +47,10 @@ const resume = Command.make(
     })
     const done = yield* resume(yield* Effect.forEach(addresses, connect), acceptsLoss)
     const loss = done.lost + done.repeated === 0 ? "" : `. ${lossInWords(done)}`
-    yield* print(done, [`All ${done.partitions} partitions serve${loss}`, ...done.notes].join("\n"))
+    const serving = done.partitions === 1
+      ? "This cluster is the only partition, and serves"
+      : `All ${done.partitions} partitions serve${loss}`
+    yield* print(done, [serving, ...done.notes].join("\n"))
   }, (effect) => runCommand(Effect.scoped(effect))),
 ).pipe(withJson, Command.withDescription("Checks restored or moved partitions against each other, and lets them serve"))
 

@@ -160,9 +160,19 @@ const realign = Effect.fnUntraced(function* (receiver: Met, faults: Effect.Succe
 export const lossInWords = ({ lost, repeated }: { readonly lost: number; readonly repeated: number }): string =>
   `${counted(lost, "message")} between partitions may be lost, and ${repeated} may repeat`
 
+/** A cluster from before its first split serves by itself, so there is nothing to do. */
+const resumeSole = Effect.fnUntraced(function* (client: Client) {
+  const { directory, mode } = yield* reportOf(client)
+  if (mode !== "serving" || directory.length > 1) {
+    return yield* refuse("only one partition is named: name each, with spaces between them")
+  }
+  return { partitions: 1, resumed: [], lost: 0, repeated: 0, notes: [] }
+})
+
 /** Takes a client of each partition, restored or not. */
 export const resume = Effect.fnUntraced(function* (clients: ReadonlyArray<Client>, acceptsLoss: boolean) {
-  if (clients.length === 1) return yield* refuse("only one partition is named: name each, with spaces between them")
+  const [first, second] = clients
+  if (first !== undefined && second === undefined) return yield* resumeSole(first)
   yield* announceCuts(clients)
   const all = (yield* Effect.forEach(clients, meet, { concurrency: "unbounded" })).sort((a, b) => a.from - b.from)
   yield* checkRanges(all)
