@@ -475,7 +475,8 @@ class Compiler {
     return (now, before) => {
       if (!(now instanceof TableValue) || now.definition !== definition) {
         throw new NotStorable(
-          "is not a table of its Schema; make it with Table.empty or Table.fromIterable of that Schema",
+          "is not a table of its Schema; make it with Table.empty or Table.fromIterable of that Schema. " +
+            'To move it in a migration, use one and the same Table.schema in "from" and "to"',
         )
       }
       check(now)

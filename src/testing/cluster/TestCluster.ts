@@ -206,7 +206,7 @@ export interface TestClusterService {
   readonly restart: (node: TestNode) => Effect.Effect<void, Server.ServerFailed | Cluster.NodeDown>
   /**
    * Restarts nodes all at once, with these services in place of their present ones. They keep them in later restarts.
-   * Default: all nodes.
+   * Default: all nodes of this cluster. Each further partition has a `deploy` of its own, in `other("partition-1")` and so on.
    */
   readonly deploy: (
     services: Services,
