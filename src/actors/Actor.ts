@@ -24,8 +24,10 @@
  */
 import type { Schema } from "effect"
 import type * as Rpc from "effect/rpc/Rpc"
+import type * as Table from "../model/Table.ts"
 import * as Contract from "./contract.ts"
 import * as Service from "./implement.ts"
+import { share } from "./tables.ts"
 import type { Actor, ActorKey, Definition, Implementation, Options, TableSchemas, Usable } from "./types.ts"
 
 export { Migrations } from "./PayloadMigrations.ts"
@@ -52,4 +54,30 @@ export const implement = <
   const erased: object = definition
   // Its Schemas are made from those of the contract and of the definition.
   return Service.implement(actor, erased as Service.Definition) as Implementation<Name, Key, Rpcs, State, Tables>
+}
+
+/** A row as migrations see it. One that is no struct is in the field `value`. */
+export type StoredRow<Key, Row extends Schema.Constraint> =
+  & { readonly actor: Key }
+  & (Row extends Schema.Struct<infer _Fields> ? Row["Type"] : { readonly value: Row["Type"] })
+
+/**
+ * The Schema of an actor's table as a `Migration.state` sees it: with the rows of all actors, each with its actor's key in the field
+ * `actor`. A step needs it to read the rows, as when it gives them other keys.
+ */
+export const storedTable = <
+  Name extends string,
+  Key,
+  Rpcs extends Rpc.Any,
+  Row extends Schema.Constraint,
+  K extends Table.Key,
+  I extends Table.Indexes,
+>(
+  actor: Actor<Name, Key, Rpcs>,
+  table: Table.TableSchema<Row, K, I>,
+): Table.TableSchema<Schema.Codec<StoredRow<Key, Row>, unknown>, Table.Key> => {
+  const { keys } = Contract.contractOf(actor, "the first argument of Actor.storedTable")
+  const shared: object = share(keys, table, "the second argument of Actor.storedTable").table
+  // It comes from `Table.schema`, with such rows.
+  return shared as Table.TableSchema<Schema.Codec<StoredRow<Key, Row>, unknown>, Table.Key>
 }

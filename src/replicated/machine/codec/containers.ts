@@ -94,7 +94,10 @@ export class Struct implements Codec {
     if (!isFields(stored)) return this.whole.load(stored, last, context)
     if (Object.hasOwn(stored, untransformed)) throw new NotStorable("was stored by a Schema with a transformation")
     const [unnamed] = context.isMigration === true ? Object.keys(this.unknownIn(stored) ?? {}) : []
-    if (unnamed !== undefined) throw new NotStorable('is not in the Schema "from", and would be lost', [unnamed])
+    if (unnamed !== undefined) {
+      const cure = "name it there, or use Actor.storedTable for the table of an actor"
+      throw new NotStorable(`is not in the Schema "from", and would be lost; ${cure}`, [unnamed])
+    }
     const value: Record<string, unknown> = {}
     for (const field of this.fields) {
       const { codec, isOptional, name } = field

@@ -206,7 +206,7 @@ function* inspectTable(codec: TableCodec, rows: Rows, context: Context, isAhead:
 const unnamedIn = ({ hiddenTables }: StoredState): ReadonlyArray<string> =>
   hiddenTables.map(({ name, size }) =>
     `the table ${name} is not in the Schema. It keeps its ${counted(size, "row")}, which a version with the table ` +
-    "would see again. To delete them, drop it with Migration.state"
+    "would see again. Use Migration.state to rename it, or to drop it with its rows"
   )
 
 /**
