@@ -141,8 +141,9 @@ const Problem = {
     title: { type: "string" },
     status: { type: "integer" },
     detail: { type: "string" },
+    code: { type: "string", description: "The kind of problem, as in NotFound" },
   },
-  required: ["type", "title", "status", "detail"],
+  required: ["type", "title", "status", "detail", "code"],
   additionalProperties: false,
 }
 
