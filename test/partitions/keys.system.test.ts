@@ -240,6 +240,16 @@ scenario("a backup is resumed under a migration and a rewritten function, which 
   expect(yield* Effect.provide(joinAll([first, fourth]), copies[0].context)).toEqual([11, 11])
 })
 
+scenario("a partition is not resumed alone from before its partition key has changed", function* () {
+  const [[zero, one], backup] = [yield* splitTwo("team"), `${temporaryDirectory()}/set`]
+  yield* succeed("backup", backup, ...zero.flags)
+  for (const node of [zero, one]) yield* Effect.andThen(node.stop, node.startAgain([purses(), rooms("name")]))
+  yield* Effect.provide(until(Effect.isSuccess(joinAll([first])), Boolean), zero.newClient)
+  const copy = yield* restore(backup, 1, [purses(), rooms("team")])
+  const { err } = yield* resume([zero, copy], "--accept-loss")
+  expect(err).toMatch(/nothing was resumed.*different partition keys for "Room".*from one backup/)
+})
+
 /** Its result has the fields in the order of its argument. */
 const withoutName = (({ name: _, ...rest }: typeof key.Type) => rest) as never
 

@@ -12,6 +12,7 @@ import type { ReplicatedClientService as Client } from "../../replicated/client/
 import * as Rows from "../../replicated/client/Rows.ts"
 import { whyIdle } from "../../replicated/wire/partitions.ts"
 import { PartitionRefused, Partitions } from "../contract.ts"
+import type { Samples } from "../state.ts"
 import { type Channel, contractOf, type Counter, type Sent } from "../letters.ts"
 import { identify, reportOf } from "./splits.ts"
 
@@ -53,6 +54,7 @@ const meet = Effect.fnUntraced(function* (client: Client) {
     ...report,
     backup,
     lacking,
+    samples,
     misfit: statuses.find(({ leader, node }) => leader === node)?.partition?.misfit,
     ...rangeAt(report.directory, report.from),
     actors,
@@ -90,6 +92,27 @@ const checkRanges = Effect.fnUntraced(function* (all: ReadonlyArray<Met>) {
   for (const [one, next] of Arr.zip(all, all.slice(1))) {
     if (!one.relatives.isDisjointFrom(next.relatives)) continue
     return yield* refuse(`the clusters ${one.cluster.name} and ${next.cluster.name} belong to different deployments`)
+  }
+})
+
+/** Whether two partitions would put an actor into different buckets. Without a key that both have tried, their fingerprints decide. */
+const areAtOdds = (one: Samples[number], other: Samples[number]): boolean => {
+  if (one.service !== other.service || one.isTentative === true || other.isTentative === true) return false
+  const bucketOf = new Map(other.keys)
+  const shared = one.keys.filter(([key]) => bucketOf.has(key))
+  if (shared.length > 0) return shared.some(([key, bucket]) => bucketOf.get(key) !== bucket)
+  return one.fingerprint !== other.fingerprint && one.accepted?.some((own) => other.accepted?.includes(own)) === false
+}
+
+/** A partition key may have changed since a backup. Under two keys, an actor would get two states. */
+const checkKeys = Effect.fnUntraced(function* (all: ReadonlyArray<Met>) {
+  for (const [one, other] of Arr.cartesian(all.filter(({ mode }) => mode === "restored"), all)) {
+    const differing = one.samples?.find((own) => other.samples?.some((theirs) => areAtOdds(own, theirs)))
+    if (differing === undefined) continue
+    return yield* refuse(
+      `the partitions ${one.number} and ${other.number} have different partition keys for "${differing.service}": ` +
+        "use backups from after that key has changed, or restore all partitions from one backup",
+    )
   }
 })
 
@@ -177,6 +200,7 @@ export const resume = Effect.fnUntraced(function* (clients: ReadonlyArray<Client
   const all = (yield* Effect.forEach(clients, meet, { concurrency: "unbounded" })).sort((a, b) => a.from - b.from)
   yield* checkRanges(all)
   const restored = all.filter(({ mode }) => mode === "restored")
+  yield* checkKeys(all)
   const [alone] = yield* Effect.filter(restored, (one) => isAlone(one, all))
   const actors = new Set(all.flatMap(({ actors }) => actors))
   const faults = (yield* Effect.forEach(actors, (actor) => compare(actor, all))).flat()
