@@ -1,10 +1,12 @@
 /** Deploys that some nodes or some partitions cannot serve. */
 import { expect } from "@effect/vitest"
-import { Effect, Schema } from "effect"
+import { Effect, Result, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
-import { Actor, Migration, Table } from "@synod/synod"
+import { onTestFinished } from "vitest"
+import { Actor, Migration, ReplicatedClient, Table } from "@synod/synod"
 import { TestCluster } from "@synod/synod/testing"
-import { Account, accounts, at, first, fourth, inCluster, second } from "./fixture.ts"
+import { knobs } from "../../src/internal/knobs.ts"
+import { Account, accounts, at, first, fourth, inCluster, keysIn, second } from "./fixture.ts"
 
 const key = Schema.Struct({ team: Schema.String, name: Schema.String })
 const rpcs = RpcGroup.make(Rpc.make("Add", { payload: { n: Schema.Int }, success: Schema.Int }))
@@ -94,6 +96,21 @@ inCluster("a reversal takes all partitions back, whether or not their step has b
   yield* deployIn([0, 1], toCents(Natural), toEuros)
   expect(yield* counts).toEqual([1, -1])
 }, options)
+
+inCluster("the target of a split warns of a refused row that has reached it late", function* () {
+  const teams = keysIn(128, 256, 300).toSorted()
+  yield* Effect.forEach(teams, (team) => add(team, team === teams.at(-1) ? -1 : 1))
+  yield* deployIn([0], toCents(Natural))
+  yield* Effect.sleep("10 seconds")
+  const { splitPageRows } = knobs
+  onTestFinished(() => void (knobs.splitPageRows = splitPageRows))
+  knobs.splitPageRows = 1
+  yield* TestCluster.split
+  yield* Effect.sleep("30 seconds")
+  const nodes = yield* at(1, ReplicatedClient.use(({ status }) => status))
+  expect(nodes.map(({ status }) => Result.getOrThrow(status).warnings.join()))
+    .toEqual(Array(3).fill(expect.stringContaining("1 row that this version keeps but cannot read")))
+}, { services: rooms("team") })
 
 // ---------------------------------------------------------------------------------------------------------------------
 // A step of the state that gives actors other keys.

@@ -113,9 +113,17 @@ const commonServicesOf = ({ core, options: { host, services }, viewRequests }: P
     migratesEarly: host?.migratesEarly,
   })
 
-const observerOf = ({ core: { machine }, liveQueries }: Prepared, leader: Leader): Observer | undefined =>
+const observerOf = (
+  { core: { machine }, liveQueries }: Prepared,
+  leader: Leader,
+  inspectAgain: () => void,
+): Observer | undefined =>
   machine.owning?.owner.observe(machine, {
-    onRangeChange: () => liveQueries.runs.endAll(),
+    onRangeChange: () => {
+      liveQueries.runs.endAll()
+      // A split has brought rows that no inspection has seen.
+      inspectAgain()
+    },
     onChecked: () => leader.startOver(),
   })
 
@@ -221,7 +229,7 @@ export class Parts {
       momentOf: (service) => readClock.momentOf(service),
     })
     this.liveQueries = liveQueries
-    this.partition = observerOf(prepared, leader)
+    this.partition = observerOf(prepared, leader, () => this.compatibility.inspectAgain())
     this.blocked = new BlockedRequests(this.queries, queue, origin)
 
     const isLeader = () => this.isLeader
