@@ -6,6 +6,7 @@
 import { Iterable, Result, type Schema } from "effect"
 import { knobs } from "../../internal/knobs.ts"
 import { messageOf } from "../../internal/messageOf.ts"
+import { realWatchdog } from "../../internal/time/timeLimit.ts"
 import { contains } from "../../model/Partition.ts"
 import type { RowStores } from "../../model/RowStore.ts"
 import { partAt } from "../../model/storable/Storable.ts"
@@ -15,6 +16,7 @@ import { partitionOf } from "../../partitions/machine/PartitionState.ts"
 import type { Decided } from "../../protocols/log/Engine.ts"
 import { noRowLimits } from "../../replicated/machine/codec/RowLimits.ts"
 import { offlineMachine, replay } from "../../replicated/machine/deploy/preflight.ts"
+import { offline } from "../../replicated/machine/deploy/room.ts"
 import { storedStateOf } from "../../replicated/machine/deploy/Upkeep.ts"
 import { type NamedTable, tablesOf } from "../../replicated/machine/operator/NamedTable.ts"
 import type { Compiled } from "../../replicated/machine/service/Procedure.ts"
@@ -207,7 +209,7 @@ function* opening(
   stores: RowStores,
   cure: string,
 ): Work<{ readonly machine: StateMachine; readonly calls: number }> {
-  const machine = offlineMachine(program)
+  const machine = offlineMachine(program, { ...offline(), watchdog: realWatchdog })
   try {
     return { machine, calls: yield* load(machine, decided, stores) }
   } catch (cause) {

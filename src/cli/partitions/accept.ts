@@ -5,10 +5,12 @@
  */
 import { Array as Arr, Effect } from "effect"
 import { rest } from "../../internal/time/rest.ts"
+import { realWatchdog } from "../../internal/time/timeLimit.ts"
 import type { Partition } from "../../model/Partition.ts"
 import { checkPlacement } from "../../partitions/machine/checkPlacement.ts"
 import { partitionOf } from "../../partitions/machine/PartitionState.ts"
 import { offlineMachine, replay } from "../../replicated/machine/deploy/preflight.ts"
+import { offline } from "../../replicated/machine/deploy/room.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import { inSlices } from "../../replicated/replica/core.ts"
 import type { Status } from "../../replicated/wire/Status.ts"
@@ -49,7 +51,7 @@ const check = Effect.fnUntraced(function* (access: ClusterAccess, partition: Par
   const known = Arr.getSuccesses(nodes.map(({ status }) => status))
   const { decided: { slots, snapshot: { end, parts } } } = yield* fetchBackup({ ...access, partition })
   const snapshot = end === 0 ? undefined : { parts, stores: yield* Effect.orDie(temporaryStores()) }
-  const machine = offlineMachine(yield* ownProgram)
+  const machine = offlineMachine(yield* ownProgram, { ...offline(), watchdog: realWatchdog })
   yield* inSlices(replay(machine, snapshot, slots.flat()), rest)
   return yield* Effect.forEach(
     machine.services.values(),

@@ -6,7 +6,6 @@
 import { Cause, Exit, Predicate, Struct } from "effect"
 import { counted, sizeOf } from "../../../internal/counted.ts"
 import { messageOf } from "../../../internal/messageOf.ts"
-import { realWatchdog } from "../../../internal/time/timeLimit.ts"
 import type { Range } from "../../../model/Partition.ts"
 import type { RowStores } from "../../../model/RowStore.ts"
 import { partAt } from "../../../model/storable/Storable.ts"
@@ -225,7 +224,7 @@ function* ofPlacement(machine: StateMachine, service: Compiled): Work<ReadonlyAr
 /** Old commands die again as they did the first time, so it reports no defects. */
 export const offlineMachine = (
   program: ReadonlyArray<Compiled>,
-  resources: Resources = { ...offline(), watchdog: realWatchdog },
+  resources: Resources,
 ): StateMachine => new StateMachine(program, () => {}, () => {}, undefined, undefined, undefined, resources)
 
 /** Holds a program against a snapshot, if there is one, and the commands after it. `room` is what the nodes have. */
