@@ -59,6 +59,8 @@ inCluster("backups go on during a split, and the split ends between them", funct
     Transaction.run(Effect.andThen(account(first).Add({ amount: 1 }), Effect.sleep(400))),
   )
   const splitting = yield* Effect.forkChild(split)
+  // A split cannot begin while a backup does.
+  yield* Effect.repeat(Effect.delay(report, 1), { until: ({ split }) => split !== null })
   const context = yield* Effect.context<ReplicatedClient>()
   const phases = new Set<string | undefined>()
   while (splitting.pollUnsafe() === undefined) {
