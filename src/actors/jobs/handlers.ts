@@ -171,7 +171,8 @@ function* claim(type: Type, before: Outbox, asked: Claim, call: Call) {
 const countsLate = (job: Outbox.Job, { restoreIndex }: Held, call: Call): boolean =>
   restoreIndex === call.restoreIndex && Lifecycle.isBegun(job) && job.progress.attempts > 0
 
-export const handlersOf = (type: Type): Handlers<Procedures, State, never> => {
+/** They find the job that a worker names. */
+const findersOf = (type: Type) => {
   const jobAt = (state: State, { entry: key, id }: Omit<Held, "ticket">, { partition }: Call) => {
     const entry = type.entryAt(state, key, partition)
     return entry !== undefined && Outbox.isJob(entry) && entry.id === id ? entry : undefined
@@ -182,6 +183,11 @@ export const handlersOf = (type: Type): Handlers<Procedures, State, never> => {
     const lease = leaseOf(job.progress)
     return lease?.ticket === held.ticket ? { job, lease, mayGoOn: job.progress.stage._tag === "Running" } : undefined
   }
+  return { jobAt, leasedAt }
+}
+
+export const handlersOf = (type: Type): Handlers<Procedures, State, never> => {
+  const { jobAt, leasedAt } = findersOf(type)
   return {
     *_demand(state, { job }, call) {
       return [state, yield* demandIn(state.system.outbox, job, call)]
@@ -211,10 +217,8 @@ export const handlersOf = (type: Type): Handlers<Procedures, State, never> => {
     *_identify(state, { workId, ...held }, call) {
       const leased = leasedAt(state, held, call)
       if (leased?.mayGoOn !== true) return [state, false]
-      return [
-        withSystem(state, { outbox: Table.set(state.system.outbox, Lifecycle.changed(leased.job, { workId })) }),
-        true,
-      ]
+      const job = Lifecycle.changed(leased.job, { workId })
+      return [withSystem(state, { outbox: Table.set(state.system.outbox, job) }), true]
     },
     *_report(state, { outcome, ...held }, call) {
       const job = jobAt(state, held, call)
