@@ -56,14 +56,14 @@ export const implement = <
   return Service.implement(actor, erased as Service.Definition) as Implementation<Name, Key, Rpcs, State, Tables>
 }
 
-/** A row as migrations see it. One that is no struct is in the field `value`. */
+/** A row as migrations see it. If it is not a struct, it is in the field `value`. */
 export type StoredRow<Key, Row extends Schema.Constraint> =
   & { readonly actor: Key }
   & (Row extends Schema.Struct<infer _Fields> ? Row["Type"] : { readonly value: Row["Type"] })
 
 /**
- * The Schema of an actor's table as a `Migration.state` sees it: with the rows of all actors, each with its actor's key in the field
- * `actor`. A step needs it to read the rows, as when it gives them other keys.
+ * The Schema of an actor's table as a `Migration.state` sees it. It holds the rows of all actors, and each row has its actor's key in
+ * the field `actor`. A step needs it to read the rows, for example to give them other keys.
  */
 export const storedTable = <
   Name extends string,

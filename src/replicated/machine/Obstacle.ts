@@ -33,7 +33,8 @@ export const refusalFor = (
 /** Refuses a live query or a watch. Unlike a call, it waits for an operator. */
 export const refusalOfStream = (obstacle: Obstacle, isDeploying: () => boolean): Omit<Unavailable, "id"> => {
   const { isFinal, ...refusal } = refusalFor(obstacle, isDeploying)
-  return isFinal !== true ? refusal : obstacle.awaitsOperator ? { ...refusal, isPause: true } : { ...refusal, isFinal }
+  if (isFinal !== true) return refusal
+  return obstacle.awaitsOperator ? { ...refusal, isPause: true } : { ...refusal, isFinal }
 }
 
 /**
