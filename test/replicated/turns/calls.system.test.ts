@@ -579,9 +579,13 @@ it.effect.each([2500, 4500, 8500])(
     }).pipe(onCluster),
 )
 
-it.effect.each([[4500, 2], [14_000, 3], [50_000, 4]] as const)(
-  "a live query of %i ms answers within %i runs, and the calls of its client go on",
-  ([ms, runs]) =>
+it.effect.each(
+  ([[4500, 2], [14_000, 3], [50_000, 4]] as const).flatMap((row) =>
+    [1, 2, 3, 4, 5, 6].map((seed) => [...row, seed] as const)
+  ),
+)(
+  "a live query of %i ms answers within %i runs, and the calls of its client go on (seed %i)",
+  ([ms, runs, seed]) =>
     Effect.gen(function* () {
       const call = Effect.delay((yield* Mill.client)("healthy").Pour({ length: 1 }), 1000)
       yield* call
@@ -589,7 +593,10 @@ it.effect.each([[4500, 2], [14_000, 3], [50_000, 4]] as const)(
         Effect.raceFirst(Stream.runHead(Mill.live("large").Audit({ ms })), Effect.forever(call)),
       )
       expect(Duration.toMillis(took)).toBeLessThan(runs * (ms + 1500))
-    }).pipe(onCluster),
+    }).pipe(
+      Effect.provide(TestCluster.layer({ services: [server], timeLimits: true, seed })),
+      Effect.provideService(References.MinimumLogLevel, "None"),
+    ),
 )
 
 it.effect("calls for thousands of actors at once do not hold up a later call of their client", () =>

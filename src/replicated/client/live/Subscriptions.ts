@@ -245,8 +245,12 @@ export class Subscriptions {
     }
   }
 
-  /** One slow attempt may be the fault of an election. */
+  /**
+   * One slow attempt may be the fault of an election. But a query that has left a silent node stays at the next: that node
+   * would run it even if it moved on at once.
+   */
   private pinIfSlow(query: Query, attempt: Attempt): void {
+    if (query.patience > 0) this.route.pinnedBy.add(query)
     attempt.cancelSlow = this.after(slowMs, () => {
       attempt.cancelSlow = undefined
       if (attempt.at !== undefined && ++query.slowAttempts > 1) this.route.pinnedBy.add(query)
