@@ -76,7 +76,8 @@ const shown = (stored: Stored) =>
         : part,
   )
 
-const compact = new Compact([[null, ["a", "b"]], ["list", []]])
+const usual = [[null, ["a", "b"]], ["list", []]] as const
+const compact = new Compact(usual)
 const seeds = Array.from({ length: 300 }, (_, seed) => seed)
 
 describe("A stored value", () => {
@@ -166,6 +167,17 @@ describe("The compact text", () => {
       const json = Array.from({ length: 40 }, () => "x".repeat(draw(80)).concat("y").padEnd(60 + 20 * draw(3), "x"))
       const texts = compact.stringify(json, false)
       expect([texts, compact.parse(texts)], `seed ${seed}`).toEqual([compact.stringify(json), json])
+    }
+  })
+
+  it("does not depend on the texts before it, however many shapes those had", () => {
+    for (const seed of seeds) {
+      const draw = dice(seed)
+      const record = () => ({ a: draw(2) === 0 ? 1 : undefined, [`name ${draw(seed + 1)}`.repeat(20)]: draw(9) })
+      const json = Array.from({ length: 60 }, () => draw(4) === 0 ? toJson(drawn(draw, 3)) : record())
+      const texts = compact.stringify(json)
+      expect(texts, `seed ${seed}`).toEqual(new Compact(usual).stringify(json))
+      expect(JSON.stringify(compact.parse(texts)), `seed ${seed}`).toBe(JSON.stringify(json))
     }
   })
 

@@ -9,7 +9,7 @@
  *
  * @module
  */
-import type { Schema } from "effect"
+import { Predicate, Record, type Schema } from "effect"
 import { maxHashedLength, unshared } from "../../../internal/unshared.ts"
 import { isObject, type Properties } from "../../../model/storable/freeze.ts"
 import { setField } from "../stored/Stored.ts"
@@ -35,32 +35,25 @@ const minLongLength = 64
 /** A shorter string takes no more room than a reference to it. */
 const minRepeatedLength = 8
 
-/** Records can have any number of shapes with one first name. Later ones are written out each time. */
+/** Records can have any number of shapes with one first name. Later ones are found by all their names. */
 const maxSimilarShapes = 16
+
+/** The shapes of earlier texts are forgotten once their names have so many units. */
+const maxRememberedLength = 16_384
 
 /** The `_tag` of an object if that comes first, and the other names. */
 export type Shape = readonly [tag: string | null, names: ReadonlyArray<string>]
 
+/** A shape that some text has had. */
 interface Known {
-  readonly code: number
   readonly tag: string | null
   /** With `_tag`, if it has a tag. */
   readonly keys: ReadonlyArray<string>
-}
-
-const knownOf = (number: number, [tag, names]: Shape): Known => ({
-  code: codeOf(shaped, number),
-  tag,
-  keys: tag === null ? names : ["_tag", ...names],
-})
-
-/** By tag, or else by first name. */
-type Shapes = Map<string | undefined, Array<Known>>
-
-const add = (shapes: Shapes, known: Known): void => {
-  const similar = shapes.get(known.tag ?? known.keys[0])
-  if (similar === undefined) shapes.set(known.tag ?? known.keys[0], [known])
-  else if (similar.length < maxSimilarShapes) similar.push(known)
+  /** Its code, and the number of the last text in which that holds. */
+  code: number
+  holdsUntil: number
+  /** The one that followed it last time. The calls of a batch are much alike, and so are batches. */
+  successor: Known | undefined
 }
 
 const tagOf = (firstName: string | undefined, value: unknown): string | null =>
@@ -68,15 +61,59 @@ const tagOf = (firstName: string | undefined, value: unknown): string | null =>
 
 /** An object is given by two arrays. A `for…in` would need none, but in some processes V8 takes five times as long for it. */
 const hasShape = (keys: ReadonlyArray<string>, values: ReadonlyArray<unknown>, known: Known): boolean => {
-  if (keys.length !== known.keys.length || (known.tag !== null && known.tag !== values[0])) return false
-  for (let at = 0; at < keys.length; at++) {
-    if (keys[at] !== known.keys[at] || values[at] === undefined) return false
-  }
+  if (keys.length !== known.keys.length || tagOf(keys[0], values[0]) !== known.tag) return false
+  for (let at = 0; at < keys.length; at++) if (keys[at] !== known.keys[at]) return false
   return true
 }
 
-const find = (shapes: Shapes, keys: ReadonlyArray<string>, values: ReadonlyArray<unknown>): Known | undefined =>
-  shapes.get(tagOf(keys[0], values[0]) ?? keys[0])?.find((known) => hasShape(keys, values, known))
+/** The usual shapes, and those of recent texts. What it remembers saves time, and never changes a text. */
+class Shapes {
+  /** How many units their names have. */
+  length = 0
+  /** By tag, or else by first name. */
+  private readonly similar = new Map<string | undefined, Array<Known>>()
+  private last: Known | undefined
+
+  constructor(usual: ReadonlyArray<Shape>) {
+    usual.forEach(([tag, names], number) => {
+      const known = this.find(tag === null ? names : ["_tag", ...names], [tag])
+      known.code = codeOf(shaped, number)
+      known.holdsUntil = Infinity
+    })
+  }
+
+  /** The shape of the next object. */
+  of(keys: ReadonlyArray<string>, values: ReadonlyArray<unknown>): Known {
+    const { last } = this
+    const likely = last?.successor
+    const known = likely !== undefined && hasShape(keys, values, likely) ? likely : this.find(keys, values)
+    if (last !== undefined) last.successor = known
+    return this.last = known
+  }
+
+  private find(keys: ReadonlyArray<string>, values: ReadonlyArray<unknown>): Known {
+    const tag = tagOf(keys[0], values[0])
+    const fits = (known: Known) => hasShape(keys, values, known)
+    const similar = this.listOf(tag ?? keys[0])
+    const found = similar.find(fits)
+    if (found !== undefined) return found
+    const list = similar.length < maxSimilarShapes ? similar : this.listOf(JSON.stringify([tag, keys]))
+    return list.find(fits) ?? this.add(list, tag, keys)
+  }
+
+  private listOf(name: string | undefined): Array<Known> {
+    let list = this.similar.get(name)
+    if (list === undefined) this.similar.set(name && unshared(name), list = [])
+    return list
+  }
+
+  private add(list: Array<Known>, tag: string | null, keys: ReadonlyArray<string>): Known {
+    const known = { tag: tag && unshared(tag), keys, code: 0, holdsUntil: -1, successor: undefined }
+    list.push(known)
+    this.length += keys.reduce((sum, key) => sum + key.length + 1, tag?.length ?? 1)
+    return known
+  }
+}
 
 /** A hash of a few units from both ends of a string, and from its middle. */
 const sketchOf = (text: string): number => {
@@ -111,20 +148,20 @@ class Strings {
   }
 }
 
+/** Writes one text. */
 class Writer {
   readonly tokens: Array<unknown> = []
   readonly long: Array<string> = []
   private readonly strings: Strings
-  private readonly own: Shapes = new Map()
-  private readonly usual: Shapes
+  private readonly shapes: Shapes
+  private readonly number: number
   private readonly detaches: boolean
+  /** How many shapes have a code. */
   private count: number
-  /** By the code of a shape, the one that followed it last time. The calls of a batch are much alike. */
-  private readonly successors: Array<Known | undefined> = []
-  private last = 0
 
-  constructor(usual: Shapes, count: number, detaches: boolean) {
-    this.usual = usual
+  constructor(shapes: Shapes, number: number, count: number, detaches: boolean) {
+    this.shapes = shapes
+    this.number = number
     this.count = count
     this.detaches = detaches
     this.strings = new Strings(detaches)
@@ -152,27 +189,21 @@ class Writer {
   }
 
   private writeObject(object: Properties): void {
-    const likely = this.successors[this.last]
-    const keys = Object.keys(object)
     const values = Object.values(object)
-    const known = likely && hasShape(keys, values, likely)
-      ? likely
-      : find(this.usual, keys, values) ?? find(this.own, keys, values)
-    if (known === undefined) return this.writeWithShape(object)
-    this.successors[this.last] = known
-    this.last = -known.code
-    this.tokens.push(known.code)
+    if (values.includes(undefined)) return this.writeObject(Record.filter(object, Predicate.isNotUndefined))
+    const known = this.shapes.of(Object.keys(object), values)
+    if (known.holdsUntil < this.number) this.introduce(known)
+    else this.tokens.push(known.code)
     for (let at = known.tag === null ? 0 : 1; at < values.length; at++) this.write(values[at])
   }
 
-  private writeWithShape(object: Properties): void {
-    const all = Object.keys(object).filter((name) => object[name] !== undefined)
-    const tag = tagOf(all[0], object._tag)
-    const names = tag === null ? all : all.slice(1)
-    add(this.own, knownOf(this.count++, [tag, names]))
-    this.tokens.push(codeOf(other, newShape + names.length), tag)
-    for (const name of names) this.tokens.push(name)
-    for (const name of names) this.write(object[name])
+  private introduce(known: Known): void {
+    const { keys, tag } = known
+    const first = tag === null ? 0 : 1
+    known.code = codeOf(shaped, this.count++)
+    known.holdsUntil = this.number
+    this.tokens.push(codeOf(other, newShape + keys.length - first), tag)
+    for (let at = first; at < keys.length; at++) this.tokens.push(keys[at])
   }
 }
 
@@ -249,17 +280,19 @@ class Reader {
 /** Writes and reads such texts. Both sides know the usual shapes, so that list is part of the format. */
 export class Compact {
   private readonly usual: ReadonlyArray<Shape>
-  private readonly shapes: Shapes = new Map()
+  private shapes: Shapes
+  private written = 0
 
   constructor(usual: ReadonlyArray<Shape>) {
     this.usual = usual
-    usual.forEach((shape, at) => add(this.shapes, knownOf(at, shape)))
+    this.shapes = new Shapes(usual)
   }
 
   /** It also `detaches` each string from the one that it may have been cut from. */
   stringify(json: unknown, detaches: boolean = true): Texts {
-    const writer = new Writer(this.shapes, this.usual.length, detaches)
+    const writer = new Writer(this.shapes, this.written++, this.usual.length, detaches)
     writer.write(json)
+    if (this.shapes.length > maxRememberedLength) this.shapes = new Shapes(this.usual)
     return [JSON.stringify(writer.tokens), ...writer.long]
   }
 
