@@ -11,7 +11,7 @@ import { Option } from "effect"
 import { builtin, hasBuiltins } from "../builtin.ts"
 import { once } from "../memoize.ts"
 import { runMicrotasks } from "../private/runMicrotasks.ts"
-import { currentBlame, restoreBlame } from "../strays/blame.ts"
+import { currentBlame, restoreBlame, withBlame } from "../strays/blame.ts"
 import { type within, withinMore } from "./timeLimit.ts"
 
 /** A task is *isolated* if it has begun with an empty queue. It is *limited* while it runs handlers. */
@@ -90,11 +90,29 @@ export const finishPromises = (): void => {
 
 const host = once(() => ({ process: builtin("node:process"), timers: builtin("node:timers") }))
 
+/** The callbacks of `afterMicrotasks`. While there are any, a tick is on its way or running. */
+const callbacks: Array<() => void> = []
+
+/** One tick serves all, also those that come meanwhile: a lone call needs several in a row. */
+const runCallbacks = (): void => {
+  if (state !== "outside") return void host().timers.setImmediate(runCallbacks)
+  try {
+    for (; callbacks.length > 0; callbacks.shift()) {
+      runAll()
+      callbacks[0]?.()
+    }
+  } catch (error) {
+    callbacks.shift()
+    if (callbacks.length > 0) host().timers.setImmediate(runCallbacks)
+    throw error
+  }
+}
+
 /** Calls back once the running code and all microtasks have ended. No stop drops the callback, and no drain runs it. */
 export const afterMicrotasks = (callback: () => void): void => {
   if (!hasBuiltins) return queueMicrotask(callback)
   const { process, timers } = host()
   if (state === "limited" || state === "draining") return void timers.setImmediate(callback)
-  const onTick = () => state === "outside" ? callback() : timers.setImmediate(callback)
-  void Promise.resolve().then(() => process.nextTick(onTick))
+  if (callbacks.length === 0) withBlame(undefined, () => process.nextTick(runCallbacks))
+  callbacks.push(callback)
 }
