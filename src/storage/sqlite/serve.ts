@@ -130,11 +130,8 @@ const closing = (resource: Directory | RocksEngine): Effect.Effect<void> =>
     ({ problem }) => Effect.logWarning(`the disk failed while the node was stopping: ${problem}`),
   )
 
-/** Waits for the end of the current turn of the event loop, when networks send. */
-const turn: Effect.Effect<void> = Effect.callback((resume) => queueMicrotask(() => resume(Effect.void)))
-
 /**
- * Opens the directory until the scope closes. A sync blocks the event loop, so it lets earlier messages leave first.
+ * Opens the directory until the scope closes. A sync blocks the event loop, so a role flushes its network first.
  * The leader's proposal then reaches its peers, and they sync it while the leader's own disk is busy. Waiting for the
  * disk on another thread makes a lone client slower (`deno task bench disk`).
  */
@@ -142,6 +139,6 @@ export const make: (options: Options) => Effect.Effect<OpenDisk, DirectoryRefuse
   function* (options) {
     const served = serve(yield* Effect.acquireRelease(opening(options), closing))
     yield* Effect.addFinalizer(() => closing(served.engine))
-    return { ...served, storage: { ...served.storage, sync: Effect.andThen(turn, served.storage.sync) } }
+    return served
   },
 )

@@ -42,23 +42,6 @@ conformance(
 )
 
 describe("SqliteStorage", () => {
-  it.live("lets earlier messages leave before a sync blocks the event loop, and includes writes that come meanwhile", () =>
-    Effect.gen(function* () {
-      const directory = yield* temporaryDirectory
-      yield* Effect.gen(function* () {
-        const storage = yield* Storage
-        let hasLeft = false
-        storage.write([set("before", 1)])
-        queueMicrotask(() => {
-          hasLeft = true
-          storage.write([set("meanwhile", 1)])
-        })
-        yield* storage.sync
-        expect(hasLeft).toBe(true)
-        expect((yield* storage.load).cells).toEqual(new Map([["before", 1], ["meanwhile", 1]]))
-      }).pipe(Effect.provide(SqliteStorage.layer(optionsFor(directory, "new"))))
-    }))
-
   it.live("reports its size in bytes", () =>
     Effect.gen(function* () {
       const directory = yield* temporaryDirectory
