@@ -109,7 +109,9 @@ export const forEach = <A>(
   const last = Math.min(to, vector.endIndex)
   for (let index = Math.max(from, vector.firstIndex); index < last;) {
     const leaf = leafAt(vector, index)
-    for (const end = Math.min(last, endOfNode(index, 0)); index < end; index++) visit(entryAt(leaf, index), index)
+    for (const end = Math.min(last, startOfLeaf(index) + width); index < end; index++) {
+      visit(entryAt(leaf, index), index)
+    }
   }
 }
 
@@ -255,8 +257,10 @@ export class LogValue<out A> implements Vector<A>, Iterable<A>, Equal.Equal, Ins
   }
 
   *[Symbol.iterator](): Iterator<A> {
-    for (let index = this.firstIndex; index < this.endIndex; index = endOfNode(index, 0)) {
-      yield* slice(this, index, endOfNode(index, 0))
+    for (let index = this.firstIndex; index < this.endIndex;) {
+      const leaf = leafAt(this, index)
+      do yield entryAt(leaf, index++)
+      while (index < this.endIndex && slotInLeaf(index) > 0)
     }
   }
 

@@ -11,6 +11,15 @@ export type Item =
 /** Wakes nobody: the reader is busy, or there is none. */
 const nobody = (): void => {}
 
+/** Runs the synchronous part of a turn, and returns the rest. */
+const begin = <E>(turn: () => Effect.Effect<void, E>): Effect.Effect<void, E> => {
+  try {
+    return turn()
+  } catch (defect) {
+    return Effect.die(defect)
+  }
+}
+
 /**
  * A mailbox of bounded capacity. A message that arrives when it is full is dropped, just as a network may drop it.
  * Timers always fit, because each timer has at most one ring that counts.
@@ -48,7 +57,7 @@ export class Mailbox {
    * Passes all waiting items to `turn`, in order of arrival, each time there are any and the last turn is over. Ends
    * when a turn fails. Interrupting the fiber also interrupts the turn.
    *
-   * Each turn runs in a new fiber. A single fiber that took items from a queue would suspend once per batch. That costs
+   * A turn that has to wait gets a new fiber. A single fiber that took items from a queue would suspend once per batch. That costs
    * more than a step, and on Deno 2.9.6 each suspension leaks 450 bytes until the fiber ends (`deno task bench core`).
    */
   drain<E>(turn: (batch: ReadonlyArray<Item>) => Effect.Effect<void, E>): Effect.Effect<never, E> {
@@ -70,7 +79,9 @@ export class Mailbox {
           if (!isReading || this.items.length === 0) return rest()
           const batch = this.items
           this.items = []
-          working = runFork(Effect.suspend(() => turn(batch)))
+          const left = begin(() => turn(batch))
+          if (left === Effect.void) return rest()
+          working = runFork(left)
           working.addObserver((exit) => Exit.isSuccess(exit) ? rest() : resume(Exit.failCause(exit.cause)))
         }
         rest()

@@ -108,24 +108,18 @@ export const nextBatch = (
 
 /** The clients of these proposals or reads, each with all its requests, so that each gets one answer. */
 export const askersOf = (proposals: ReadonlyArray<Propose | ReadIndex>): ReadonlyArray<Asker> => {
-  const askers: Array<Asker> = []
-  const byClient = new Map<string, Array<Placed>>()
-  let last: Address.Address | undefined
-  let requests: Array<Placed> = []
-  for (const [index, { client, request }] of proposals.entries()) {
-    if (last === undefined || !Address.equals(client, last)) {
-      last = client
-      const key = Address.format(client)
-      const known = byClient.get(key)
-      requests = known ?? []
-      if (known === undefined) {
-        byClient.set(key, requests)
-        askers.push({ client, requests })
-      }
-    }
-    requests.push({ request, index })
+  const [first] = proposals
+  if (first !== undefined && proposals.every(({ client }) => Address.equals(client, first.client))) {
+    return [{ client: first.client, requests: proposals.map(({ request }, index) => ({ request, index })) }]
   }
-  return askers
+  const byClient = new Map<string, { readonly client: Address.Address; readonly requests: Array<Placed> }>()
+  proposals.forEach(({ client, request }, index) => {
+    const name = Address.format(client)
+    const asker = byClient.get(name) ?? { client, requests: [] }
+    asker.requests.push({ request, index })
+    byClient.set(name, asker)
+  })
+  return [...byClient.values()]
 }
 
 /** Decides all slots below `end`, which a quorum holds, and tells their clients. `mode` takes the place of the leader's mode. */

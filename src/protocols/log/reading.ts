@@ -103,6 +103,8 @@ export function* serveReads<State extends LogState, Leading extends State & Lead
   context: StepContext,
   rules: LogRules<State>,
 ): Action<Leading> {
+  const { mode, reads } = state
+  if (Log.isEmpty(reads) && Log.isEmpty(mode.rounds) && !isRenewalDue(mode, rules.lease)) return state
   return yield* answer(yield* ask(state, context, rules), rules)
 }
 

@@ -8,6 +8,7 @@ import { Schema } from "effect"
 import { compiled } from "../../internal/compiled.ts"
 import { violated } from "../../internal/invariant.ts"
 import { knobs } from "../../internal/knobs.ts"
+import { memoizeLast } from "../../internal/memoize.ts"
 import * as JsonText from "../../model/JsonText.ts"
 import { Membership } from "../../model/Membership.ts"
 import { LongText, type Source } from "../../model/Text.ts"
@@ -38,10 +39,30 @@ interface Line {
   readonly text: string
 }
 
+/** Like `JSON.stringify`, which takes longer to begin than to write such short values. */
+const textOf = (value: unknown): string | undefined =>
+  value === null || Number.isSafeInteger(value) ? String(value) : JsonText.stringify(value)
+
+/** Each sync names the same log and the same cell. */
+const quoted = { log: memoizeLast(JSON.stringify), cell: memoizeLast(JSON.stringify) }
+
+const textOfSubject = (subject: Subject): string => {
+  switch (subject[0]) {
+    case "entry":
+      return `["entry",${quoted.log(subject[1])},${subject[2]}]`
+    case "bounds":
+      return `["bounds",${quoted.log(subject[1])},${subject[2]},${subject[3]}]`
+    case "cell":
+      return `["cell",${quoted.cell(subject[1])}]`
+    default:
+      return JSON.stringify(subject)
+  }
+}
+
 const lineOf = (subject: Subject, value: unknown): Line => {
-  const json = JsonText.stringify(value)
-  if (json === undefined) throw new TypeError(`the value of ${JSON.stringify(subject)} is not JSON`)
-  return { subject, text: `${JSON.stringify(subject)}\t${json}` }
+  const json = textOf(value)
+  if (json === undefined) throw new TypeError(`the value of ${textOfSubject(subject)} is not JSON`)
+  return { subject, text: `${textOfSubject(subject)}\t${json}` }
 }
 
 const parseLine = (text: string): Line => ({
@@ -90,9 +111,9 @@ interface LogPlaces {
   readonly entries: Map<number, Place>
 }
 
-/** The records of a segment that are current, or that a text may depend on. */
+/** The records of a segment. */
 interface Usage {
-  readonly places: Set<Place>
+  readonly places: Array<Place>
   length: number
   currentLength: number
 }
@@ -109,7 +130,7 @@ class Catalog {
 
   usageOf(segment: number): Usage {
     let usage = this.segments.get(segment)
-    if (usage === undefined) this.segments.set(segment, usage = { places: new Set(), length: 0, currentLength: 0 })
+    if (usage === undefined) this.segments.set(segment, usage = { places: [], length: 0, currentLength: 0 })
     return usage
   }
 
@@ -174,7 +195,7 @@ class Catalog {
 
   private count(place: Place): void {
     const usage = this.usageOf(place.frame.segment)
-    usage.places.add(place)
+    usage.places.push(place)
     usage.length += place.length
     usage.currentLength += place.length
     this.length += place.length
@@ -183,10 +204,8 @@ class Catalog {
 
   private outdate(place: Place | undefined): void {
     if (place === undefined) return
-    const usage = this.usageOf(place.frame.segment)
     place.isCurrent = false
-    if (place.held === undefined) usage.places.delete(place)
-    usage.currentLength -= place.length
+    this.usageOf(place.frame.segment).currentLength -= place.length
     this.currentLength -= place.length
   }
 }
@@ -315,7 +334,7 @@ export class Records {
    * replaced. The file stays for as long as such a text.
    */
   private vacate(segment: number): ReadonlyArray<Place> {
-    const places = Array.from(this.catalog.usageOf(segment).places)
+    const { places } = this.catalog.usageOf(segment)
     this.segments.keepFor(segment, places.flatMap(({ held, isCurrent }) => isCurrent ? [] : held?.deref() ?? []))
     return places.filter(({ isCurrent }) => isCurrent)
   }
