@@ -121,7 +121,9 @@ const command = (suites: Suites, byDefault: Suite) => {
         Argument.withDefault(""),
       ),
       actors: Flag.Boolean("actors").pipe(
-        Flag.withDescription("Compare the messages and timers of actors, in place of puts"),
+        Flag.withDescription(
+          "Compare the calls, messages and timers of actors, in place of puts. It takes eight minutes",
+        ),
         Flag.withDefault(false),
       ),
     },

@@ -1,15 +1,19 @@
 /**
- * Loads of messages and timers.
+ * Loads of calls, messages and timers.
  *
  * @module
  */
-import { Array as Arr, Duration, Effect, Fiber, Schedule } from "effect"
+import { Array as Arr, Duration, Effect, Fiber, Schedule, type Scope } from "effect"
 import type { ReplicatedClient } from "@synod/synod"
 import { contractOf } from "../../src/actors/admin.ts"
+import { connectionsTo } from "../ladder/http/connections.ts"
 import { Counter, Sender } from "./program.ts"
 
 /** How many counters a load uses. */
 export const counters = 10_000
+
+/** The callers of a busy load. */
+export const manyCallers = 64
 
 const perCall = 100
 
@@ -17,6 +21,26 @@ export type Call = Effect.Effect<unknown, unknown, ReplicatedClient>
 
 export const secondsOf = <A, E, R>(effect: Effect.Effect<A, E, R>) =>
   Effect.map(Effect.timed(effect), ([time]) => Duration.toSeconds(time))
+
+/** Makes so many calls, with so many callers. */
+export type Calls<E = never> = (calls: number, callers: number) => Effect.Effect<void, E>
+
+/** How many keys the calls of a load go to. A warm-up reaches all of them. */
+export const calledKeys = 1000
+
+/** Calls that go to each of these keys in turn. */
+export const toEachKey = <E>(call: (key: string) => Effect.Effect<unknown, E>): Calls<E> => {
+  let made = 0
+  const next = Effect.suspend(() => call(`${made++ % calledKeys}`))
+  return (calls, callers) => Effect.replicateEffect(next, calls, { concurrency: callers, discard: true })
+}
+
+/** Calls that add 1 to counters, at the HTTP server with this URL. */
+export const addsByHttp = (url: string): Effect.Effect<Calls, never, Scope.Scope> =>
+  Effect.map(
+    Effect.acquireRelease(Effect.sync(() => connectionsTo(url)), ({ close }) => close),
+    ({ post }) => toEachKey((key) => post(`/v1/actors/Counter/${key}/Add`, '{"by":1}')),
+  )
 
 /** Waits until the senders have neither messages nor timers left. */
 const drained = Effect.flatMap(

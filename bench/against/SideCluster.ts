@@ -27,7 +27,7 @@ import { ChosenLogs } from "../protocols.ts"
 import type { Program } from "./Program.ts"
 import type { Sides } from "./Sides.ts"
 
-/** The nodes of every cluster. */
+/** The nodes of a cluster, unless it is given fewer. */
 export const members: ReadonlyArray<NodeId> = membersOf(3)
 
 const portCount = 2 * members.length
@@ -61,6 +61,8 @@ export interface SideCluster {
   readonly get: Effect.Effect<number, ProcessFailed, Spawner>
   /** The mean memory of the nodes. */
   readonly memoryMiB: Effect.Effect<number, ProcessFailed, Spawner>
+  /** The processor time of all nodes since their start. */
+  readonly cpuSeconds: Effect.Effect<number, ProcessFailed, Spawner>
   readonly load: (clients: number, seconds: number) => Effect.Effect<Load, ProcessFailed, Spawner>
 }
 
@@ -97,13 +99,14 @@ const memoryOf = (all: ReadonlyArray<Usage>): number => mean(all.map(({ memoryMi
 export const make: (
   synod: Program,
   ports: ReadonlyArray<number>,
+  nodes?: ReadonlyArray<NodeId>,
 ) => Effect.Effect<SideCluster, PlatformError.PlatformError, FileSystem.FileSystem | Scope.Scope> = Effect.fnUntraced(
-  function* (synod, ports) {
+  function* (synod, ports, nodes = members) {
     const data = yield* temporaryDirectory
     const [{ protocol }] = yield* ChosenLogs
-    const clientPortOf = (member: NodeId) => ports[members.length + members.indexOf(member)]
+    const clientPortOf = (member: NodeId) => ports[nodes.length + nodes.indexOf(member)]
     const addressOf = (member: NodeId) => `${hostname}:${clientPortOf(member)}`
-    const listed = members.map((member, index) => `${member}=${hostname}:${ports[index]}:${clientPortOf(member)}`)
+    const listed = nodes.map((member, index) => `${member}=${hostname}:${ports[index]}:${clientPortOf(member)}`)
     const settings = [
       ...["--members", listed.join(","), "--listen", hostname, "--secret", "known to all of this bench"],
       ...["--disk", "new", "--log-level", "error"],
@@ -111,11 +114,11 @@ export const make: (
       ...protocol.name === defaultName ? [] : ["--protocol", protocol.name],
     ]
     const client = (...args: ReadonlyArray<string>) =>
-      synod(...args, "--nodes", members.map(addressOf).join(","), "--timeout", "20 seconds")
+      synod(...args, "--nodes", nodes.map(addressOf).join(","), "--timeout", "20 seconds")
     const pids: Array<number> = []
     const usage = Effect.suspend(() => usages(pids))
     return {
-      urls: members.map((member) => `ws://${addressOf(member)}`),
+      urls: nodes.map((member) => `ws://${addressOf(member)}`),
       serve: (member) =>
         millisOf(Effect.gen(function* () {
           const node = yield* start(synod("serve", "--node", member, "--directory", `${data}/${member}`, ...settings))
@@ -131,6 +134,7 @@ export const make: (
       put: Effect.asVoid(output(client("kv", "put", "key", "value"))).pipe(within(limit, "synod kv put")),
       get: millisOf(output(client("kv", "get", "key"))).pipe(within(limit, "synod kv get")),
       memoryMiB: Effect.map(usage, memoryOf),
+      cpuSeconds: Effect.map(usage, (all) => Num.sumAll(all.map(({ cpuSeconds }) => cpuSeconds))),
       load: Effect.fnUntraced(function* (clients, seconds) {
         const before = yield* usage
         const bench = yield* start(client("bench", "--json", "--clients", `${clients}`, "--seconds", `${seconds}`))

@@ -5,11 +5,10 @@
  */
 import { Effect, type FileSystem, type PlatformError } from "effect"
 import type { ProcessFailed, Spawner } from "../../src/internal/Process.ts"
-import { mean } from "../../src/testing/compare/report/Report.ts"
 import { Effort } from "../harness/Effort.ts"
 import type { Program } from "./Program.ts"
 import * as SideCluster from "./SideCluster.ts"
-import { inTurn, type Side, type Sides, together } from "./Sides.ts"
+import { inTurn, means, type Side, type Sides, together } from "./Sides.ts"
 
 /** The figures of one side in one round. */
 export interface Figures {
@@ -32,17 +31,6 @@ const efforts = {
   full: { cold: 2, busy: 2, alone: 1, gets: 2 },
   quick: { cold: 1, busy: 0, alone: 1, gets: 1 },
 } as const satisfies Record<Effort, unknown>
-
-/** Runs something for each item, with the sides in turn, and returns the mean of each side. */
-const means = <Item, E, R>(
-  round: number,
-  items: ReadonlyArray<Item>,
-  run: (side: Side, item: Item) => Effect.Effect<number, E, R>,
-): Effect.Effect<Sides<number>, E, R> =>
-  Effect.map(
-    Effect.forEach(items, (item, index) => inTurn(round + index, (side) => run(side, item))),
-    (all) => ({ tree: mean(all.map(({ tree }) => tree)), commit: mean(all.map(({ commit }) => commit)) }),
-  )
 
 /**
  * Measures both sides. Each round has new processes, because two processes of the same code differ for as long as they

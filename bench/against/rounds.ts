@@ -1,5 +1,5 @@
 /**
- * As many rounds as fit into three minutes.
+ * As many rounds as fit into some minutes.
  *
  * @module
  */
@@ -8,8 +8,8 @@ import { Effort } from "../harness/Effort.ts"
 import { progress } from "../harness/Progress.ts"
 import { maxRounds } from "./ratio.ts"
 
-/** The rest of the three minutes is for the start of the bench, a last round that is slow, and the cleanup. */
-const budgetMs = 165_000
+/** The rest of the minutes is for the start of the bench, a last round that is slow, and the cleanup. */
+const budgetMsOf = (minutes: number): number => minutes * 60_000 - 15_000
 
 /**
  * Runs one round, and at full effort further ones while they can be expected to end in time. The time counts from
@@ -18,7 +18,9 @@ const budgetMs = 165_000
 export const repeatRounds: <A, E, R>(
   beganMs: number,
   run: (round: number) => Effect.Effect<A, E, R>,
-) => Effect.Effect<Arr.NonEmptyReadonlyArray<A>, E, R> = Effect.fnUntraced(function* (beganMs, run) {
+  minutes?: number,
+) => Effect.Effect<Arr.NonEmptyReadonlyArray<A>, E, R> = Effect.fnUntraced(function* (beganMs, run, minutes = 3) {
+  const endMs = beganMs + budgetMsOf(minutes)
   const most = (yield* Effort) === "full" ? maxRounds : 1
   let longestMs = 0
   const timed = Effect.fnUntraced(function* (round: number) {
@@ -29,7 +31,7 @@ export const repeatRounds: <A, E, R>(
   })
   const first = yield* timed(0)
   const others: Array<typeof first> = []
-  for (let round = 1; round < most && (yield* Clock.currentTimeMillis) + longestMs <= beganMs + budgetMs; round++) {
+  for (let round = 1; round < most && (yield* Clock.currentTimeMillis) + longestMs <= endMs; round++) {
     others.push(yield* timed(round))
   }
   return [first, ...others] as const

@@ -60,8 +60,7 @@ export const sectionOf = <F>(hash: string, { notes, rows }: Subject<F>, rounds: 
   }))
   return {
     title: `The working tree divided by ${hash}`,
-    measured:
-      `Geometric means of ${counted(rounds.length, "round")}. In each round, both sides start three new nodes, and ` +
+    measured: `Geometric means of ${counted(rounds.length, "round")}. In each round, both sides start new nodes, and ` +
       'take turns at each figure. The ratio lies between "from" and "to" with 99 % confidence. The tree counts as ' +
       "better or worse only if that range does not include 1.",
     table: {

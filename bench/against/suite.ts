@@ -9,7 +9,7 @@ import { platform } from "../harness/platform.ts"
 import { progress } from "../harness/Progress.ts"
 import type { Suite } from "../harness/Suite.ts"
 import { temporaryDirectory } from "../harness/temporaryDirectory.ts"
-import { measureActors, ofActors } from "./actors.ts"
+import { measureActors, minutesOfActors, ofActors } from "./actors.ts"
 import { copyCommit, copyTree, type NoCommit, type NotAClone, resolve, type UnknownCommit } from "./git.ts"
 import { install, type Program } from "./Program.ts"
 import { measureRound } from "./round.ts"
@@ -69,9 +69,10 @@ export const against: (clone: string, revision: string, measures?: "puts" | "act
   const compare = <F, E, R>(
     subject: Subject<F>,
     measure: (sides: typeof programs, round: number) => Effect.Effect<Sides<F>, E, R>,
+    minutes?: number,
   ) =>
     Effect.map(
-      repeatRounds(beganMs, (round) => measure(programs, round)),
+      repeatRounds(beganMs, (round) => measure(programs, round), minutes),
       (rounds) => ({ sections: [sectionOf(hash, subject, rounds)] }),
     )
 
@@ -81,6 +82,6 @@ export const against: (clone: string, revision: string, measures?: "puts" | "act
     description: `The working tree beside ${revision.startsWith(hash) ? hash : `${revision} (${hash})`}`,
     run: measures === "puts"
       ? Effect.provide(compare(ofPuts, measureRound), platform)
-      : Effect.provide(compare(ofActors, measureActors), platform),
+      : Effect.provide(compare(ofActors, measureActors, minutesOfActors), platform),
   }
 })

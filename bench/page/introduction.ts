@@ -51,6 +51,7 @@ excerpts of [\`bench/recorded\`](recorded). To renew a suite here, run
 
 **Did a change cost speed?** \`deno task bench against <commit>\` runs the working tree and that commit in turns, for up to three minutes. It prints
 their ratios for puts, processor time, memory and start-up, and says whether each differs by more than the noise. It needs git and Linux.
+With \`--actors\`, it takes eight minutes, and compares messages, timers, and the processor time of a call by HTTP.
 
 **The machine.** Figures in virtual or simulated time are the same on every machine. Unless a suite names another, all others were measured on this one:
 ${formatMachine(machine)}.
