@@ -8,12 +8,14 @@
  * @module
  */
 import type { Buffer } from "node:buffer"
+import type { EventEmitter } from "node:events"
 import * as http from "node:http"
 import * as https from "node:https"
 import type { Socket } from "node:net"
 import { Effect, type Scope } from "effect"
 // @ts-types="@types/ws"
 import type * as Ws from "ws"
+import { violated } from "../../internal/invariant.ts"
 import { lazy } from "../../internal/lazy.ts"
 import { Closed } from "./Closed.ts"
 import { Connection, socketOptions } from "./Connection.ts"
@@ -94,6 +96,15 @@ export class WebSocketPort {
     this.webSockets = new Server(own)
     // A broken connection closes by itself. Without a listener, its error would end the process.
     this.server.on("connection", (socket) => socket.on("error", () => {}))
+  }
+
+  /** Has `read` get each connection before the HTTP server does, once it is secure. `pass` gives it to that server. */
+  intercept(read: (socket: Socket, pass: () => void) => void): void {
+    const server: EventEmitter = this.server
+    const event = this.scheme === "ws" ? "connection" : "secureConnection"
+    const parse = server.listeners(event)[0] ?? violated("an HTTP server does not listen to its connections")
+    server.off(event, parse)
+    server.on(event, (socket: Socket) => read(socket, () => parse.call(server, socket)))
   }
 
   /** Completes a request for a WebSocket, and passes the connection on. */

@@ -4,7 +4,7 @@
  *
  * @module
  */
-import type { IncomingMessage, ServerResponse } from "node:http"
+import type { ServerResponse } from "node:http"
 import { isIP } from "node:net"
 import { memoizeLast } from "../../internal/memoize.ts"
 import { Recent } from "../../internal/Recent.ts"
@@ -21,7 +21,7 @@ import { addressOf } from "./forwarding.ts"
 import { maxAddresses, maxDelayedGuesses, maxPromptGuesses } from "./limits.ts"
 import type { Refusal } from "./metrics.ts"
 import { originOf, type Settings } from "./settings.ts"
-import { schemeOf, urlOf } from "./web.ts"
+import { type RequestHead, schemeOf, urlOf } from "./web.ts"
 
 /** The reason for refusing a request. */
 export interface Verdict {
@@ -41,7 +41,7 @@ export interface Admission {
   /** Whether the replica has a service that is open to guests. */
   readonly hasOpenService: boolean
   /** The reason for refusing a guest; `undefined` if its connection has a place. */
-  readonly onGuest: (incoming: IncomingMessage) => Verdict | undefined
+  readonly onGuest: (incoming: RequestHead) => Verdict | undefined
 }
 
 /**
@@ -51,13 +51,13 @@ export interface Admission {
 const openPaths = new Set(["/health", "/ready", "/ready?vote", "/docs", "/openapi.json", "/v1/console"])
 
 /** Whether a request needs no token, whichever node it names. */
-export const isOpenToAll = ({ url = "/" }: IncomingMessage): boolean => openPaths.has(withoutNode(url))
+export const isOpenToAll = ({ url = "/" }: RequestHead): boolean => openPaths.has(withoutNode(url))
 
 /**
  * Whether a request comes in as that of a guest. On an open route the token is not even compared: the header
  * `Authorization` belongs to the middleware there, and nobody can try out tokens.
  */
-export const isGuest = (incoming: IncomingMessage, { hasOpenService, settings }: Admission): boolean => {
+export const isGuest = (incoming: RequestHead, { hasOpenService, settings }: Admission): boolean => {
   if (settings.token === undefined) return false
   if (isForSocket(incoming)) return hasOpenService && credentialsOf(incoming, settings).authorization === ""
   const url = URL.parse(urlOf(incoming))
@@ -78,7 +78,7 @@ export const tooLarge = (maxBytes: number): Verdict => ({
 })
 
 /** Refuses a method or a target that no web request can have. */
-const onRequestLine = (incoming: IncomingMessage): Verdict | undefined => {
+const onRequestLine = (incoming: RequestHead): Verdict | undefined => {
   const refusal = (status: number, problem: string): Verdict => ({ why: "Malformed", status, problem })
   if (incoming.method === "TRACE") return refusal(501, "no route has the method TRACE: /docs lists them all")
   if (incoming.url?.startsWith("/")) return undefined
@@ -88,7 +88,7 @@ const onRequestLine = (incoming: IncomingMessage): Verdict | undefined => {
   return refusal(400, "the target of the request has a user name or a password: use the header Authorization")
 }
 
-const onRequest = (incoming: IncomingMessage, admission: Admission, isOfGuest: boolean): Verdict | undefined => {
+const onRequest = (incoming: RequestHead, admission: Admission, isOfGuest: boolean): Verdict | undefined => {
   const { guesses, onGuest, settings } = admission
   const { headers, headers: { host, origin }, httpVersion } = incoming
   const { bodyBytes, names, token } = settings
@@ -120,15 +120,13 @@ const onRequest = (incoming: IncomingMessage, admission: Admission, isOfGuest: b
 }
 
 /** Ignores other upgrades, as RFC 9110 (7.8) allows. Java's own client and `curl --http2` first ask for HTTP/2. */
-export const wantsWebSocket = ({ headers: { upgrade } }: IncomingMessage): boolean =>
-  upgrade?.toLowerCase() === "websocket"
+export const wantsWebSocket = ({ headers: { upgrade } }: RequestHead): boolean => upgrade?.toLowerCase() === "websocket"
 
 /** A proxy may leave its own path in front. */
-const isAtSocketPath = ({ url = "" }: IncomingMessage): boolean =>
-  url.includes(path) && withoutQuery(url).endsWith(path)
+const isAtSocketPath = ({ url = "" }: RequestHead): boolean => url.includes(path) && withoutQuery(url).endsWith(path)
 
 /** Whether a request is meant to open a WebSocket, even if a proxy has dropped the upgrade. No route may get it. */
-export const isForSocket = (incoming: IncomingMessage): boolean =>
+export const isForSocket = (incoming: RequestHead): boolean =>
   wantsWebSocket(incoming) || incoming.url === path ||
   ("sec-websocket-key" in incoming.headers && isAtSocketPath(incoming))
 
@@ -140,7 +138,7 @@ export const noUpgrade: Verdict = {
 }
 
 /** Only one path takes WebSockets. */
-const onPath = (incoming: IncomingMessage): Verdict | undefined => {
+const onPath = (incoming: RequestHead): Verdict | undefined => {
   if (!wantsWebSocket(incoming) || isAtSocketPath(incoming)) return undefined
   const { url = "" } = incoming
   const problem = `/synod${withoutQuery(url)}` === path
@@ -150,13 +148,13 @@ const onPath = (incoming: IncomingMessage): Verdict | undefined => {
 }
 
 /** The path in one spelling. Routers take several for the same path, and none of them may get past a check. */
-const plainPathOf = (incoming: IncomingMessage): string | undefined =>
+const plainPathOf = (incoming: RequestHead): string | undefined =>
   URL.parse(urlOf(incoming))?.pathname
     .replace(/%([\da-f]{2})/gi, (_, code: string) => String.fromCharCode(parseInt(code, 16)))
     .replace(/[/\\]+/g, "/")
     .toLowerCase()
 
-const onOperatorPath = (incoming: IncomingMessage, { guesses, settings }: Admission): Verdict | undefined => {
+const onOperatorPath = (incoming: RequestHead, { guesses, settings }: Admission): Verdict | undefined => {
   if (settings.operatorToken === undefined || isPreflight(incoming)) return undefined
   const asked = plainPathOf(incoming)
   const isReserved = settings.operatorPaths.some((reserved) => asked?.startsWith(reserved))
@@ -164,7 +162,7 @@ const onOperatorPath = (incoming: IncomingMessage, { guesses, settings }: Admiss
 }
 
 /** The reason for refusing a request; `undefined` if it is accepted. */
-export const verdictOn = (incoming: IncomingMessage, admission: Admission, isOfGuest: boolean): Verdict | undefined =>
+export const verdictOn = (incoming: RequestHead, admission: Admission, isOfGuest: boolean): Verdict | undefined =>
   // The cluster comes first, because a client of another one also has another token.
   onCluster(incoming, admission.identity()) ?? onRequest(incoming, admission, isOfGuest) ?? onPath(incoming) ??
     onOtherSite(incoming) ?? onOperatorPath(incoming, admission)
@@ -178,7 +176,7 @@ export interface Credentials {
   readonly authorization: string
 }
 
-export const credentialsOf = (incoming: IncomingMessage, settings: Settings): Credentials => ({
+export const credentialsOf = (incoming: RequestHead, settings: Settings): Credentials => ({
   address: addressOf(incoming, settings),
   authorization: incoming.headers.authorization ?? headerIn(incoming.headers["sec-websocket-protocol"] ?? ""),
 })
@@ -297,7 +295,7 @@ export const clusterHeadersOf = (own: Identity.Identity | undefined): HeaderFiel
   own === undefined || own.id === null ? {} : { [clusterHeader]: own.id }
 
 /** Refuses a request that names a cluster, unless the node knows that to be its own. */
-const onCluster = ({ headers }: IncomingMessage, own: Identity.Identity | undefined): Verdict | undefined => {
+const onCluster = ({ headers }: RequestHead, own: Identity.Identity | undefined): Verdict | undefined => {
   const wanted = headers[clusterHeader]
   if (wanted === undefined || wanted === own?.id) return undefined
   if (own === undefined || own.id === null) {
@@ -316,13 +314,13 @@ const onCluster = ({ headers }: IncomingMessage, own: Identity.Identity | undefi
  * Behind a proxy with TLS the node does not know these, but the browser does, and no script can set the header
  * `Sec-Fetch-Site`.
  */
-const isOwn = (incoming: IncomingMessage, origin: string): boolean =>
+const isOwn = (incoming: RequestHead, origin: string): boolean =>
   incoming.headers["sec-fetch-site"] === "same-origin" ||
   originOf(`${schemeOf(incoming)}://${incoming.headers.host}`) === origin
 
 /** Whether a page of this origin may send requests. */
 const mayAsk = (
-  incoming: IncomingMessage,
+  incoming: RequestHead,
   origin: string,
   origins: ReadonlySet<string>,
 ): boolean => origins.has(origin) || isOwn(incoming, origin)
@@ -335,14 +333,14 @@ export const notForPages: Verdict = {
 }
 
 /** The request for a script or an image has no header Origin, but its status would show whether a row exists. */
-const onOtherSite = (incoming: IncomingMessage): Verdict | undefined => {
+const onOtherSite = (incoming: RequestHead): Verdict | undefined => {
   const { origin, "sec-fetch-site": site } = incoming.headers
   const isForeign = origin === undefined ? site === "cross-site" || site === "same-site" : !isOwn(incoming, origin)
   return isForeign && plainPathOf(incoming)?.startsWith(tablesPath) ? notForPages : undefined
 }
 
 /** Whether a browser asks for permission on behalf of a page. Such a request cannot carry a token. */
-export const isPreflight = ({ headers, method }: IncomingMessage): boolean =>
+export const isPreflight = ({ headers, method }: RequestHead): boolean =>
   method === "OPTIONS" && headers.origin !== undefined && headers["access-control-request-method"] !== undefined
 
 /** How many seconds browsers may remember the permission. */
@@ -351,23 +349,24 @@ const maxAge = "600"
 /** Headers that pages may need, and that browsers would otherwise hide. */
 const exposed = `accept-encoding, retry-after, ${clusterHeader}, www-authenticate`
 
-/** Lets a page of a permitted origin read the answer. */
-export const shareWithOrigin = (
-  { headers: { origin } }: IncomingMessage,
-  outgoing: ServerResponse,
+/** The headers that let a page of a permitted origin read the answer. */
+export const originHeadersOf = (
+  { headers: { origin } }: Pick<RequestHead, "headers">,
   origins: ReadonlySet<string>,
-) => {
-  if (origins.size === 0) return
+): HeaderFields => {
+  if (origins.size === 0) return {}
   // Prevents caches from giving one origin's answer to another.
-  outgoing.setHeader("vary", "origin")
-  if (origin === undefined || !origins.has(origin)) return
-  outgoing.setHeader("access-control-allow-origin", origin)
-  outgoing.setHeader("access-control-allow-credentials", "true")
-  outgoing.setHeader("access-control-expose-headers", exposed)
+  if (origin === undefined || !origins.has(origin)) return { vary: "origin" }
+  return {
+    vary: "origin",
+    "access-control-allow-origin": origin,
+    "access-control-allow-credentials": "true",
+    "access-control-expose-headers": exposed,
+  }
 }
 
 /** Grants the permission that a browser asks for. */
-export const answerPreflight = ({ headers }: IncomingMessage, outgoing: ServerResponse): void => {
+export const answerPreflight = ({ headers }: RequestHead, outgoing: ServerResponse): void => {
   const asked = headers["access-control-request-headers"]
   outgoing.writeHead(204, {
     "access-control-allow-methods": headers["access-control-request-method"],

@@ -21,7 +21,7 @@ import { forwardedInWords } from "../wire/partitions.ts"
 import { nodeIn, withoutNode, withoutQuery } from "../wire/urls.ts"
 import { forwardTimeoutMs, maxForwardedProbes } from "./limits.ts"
 import type { Settings } from "./settings.ts"
-import { headersOf, problemText, sendProblem } from "./web.ts"
+import { headersOf, problemText, type RequestHead, sendProblem } from "./web.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // The address of a client. Limits count by it, so a client must not be able to choose it.
@@ -49,7 +49,7 @@ const beforeProxies = (remote: string, header: string, proxies: BlockList): stri
 }
 
 /** The address of a request's client, as a node or a trusted proxy reports it. Otherwise that of the connection. */
-export const addressOf = ({ headers, socket }: http.IncomingMessage, { peers, proxies }: Settings): string => {
+export const addressOf = ({ headers, socket }: RequestHead, { peers, proxies }: Settings): string => {
   const [byNode, byProxy, remote] = [headers[addressHeader], headers["x-forwarded-for"], Port.addressOf(socket)]
   return (peers?.secret && typeof byNode === "string" ? verified(byNode, peers.secret) : undefined) ??
     (proxies && typeof byProxy === "string" ? beforeProxies(remote, byProxy, proxies) : remote)
@@ -59,13 +59,13 @@ export const addressOf = ({ headers, socket }: http.IncomingMessage, { peers, pr
 // Forwarding. The other node gets no parameter `node`, so no request is forwarded twice.
 
 /** The node that a request names, unless that is this one. */
-export const otherNodeIn = ({ url = "" }: http.IncomingMessage, { node }: Settings): string | undefined => {
+export const otherNodeIn = ({ url = "" }: RequestHead, { node }: Settings): string | undefined => {
   const named = nodeIn(url)
   return named === node ? undefined : named
 }
 
 /** Whether an HTTP request is for another node. On all other routes, the parameter `node` belongs to the route. */
-export const isForOtherNode = (incoming: http.IncomingMessage, settings: Settings): boolean =>
+export const isForOtherNode = (incoming: RequestHead, settings: Settings): boolean =>
   otherNodeIn(incoming, settings) !== undefined && settings.nodePaths.includes(withoutQuery(incoming.url ?? ""))
 
 /** This node has checked `Host` and `Origin`, which mean nothing to the other one. */

@@ -64,6 +64,9 @@ export const unreadTimeoutMs = 15_000
 /** How long an HTTP connection may wait for its next request. Most proxies keep theirs for a minute. */
 export const idleTimeoutMs = 75_000
 
+/** The idle time that clients are told. It is below `idleTimeoutMs`, so that they give up a connection first. */
+export const toldIdleMs = 70_000
+
 /** How long another node may take to answer a forwarded probe, or accept a WebSocket, whose client waits no longer. */
 export const forwardTimeoutMs = 3000
 

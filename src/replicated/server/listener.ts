@@ -28,14 +28,16 @@ import {
   verdictOn,
   wantsWebSocket,
 } from "./admission.ts"
-import { type Dependencies, Exchange, HttpConnection } from "./Exchange.ts"
+import { Exchange, HttpConnection } from "./Exchange.ts"
 import { addressOf, forwardWebSocket, isOfPage, otherNodeIn, probeForwarder } from "./forwarding.ts"
 import { GuestConnection, Guests } from "./Guests.ts"
-import { forwardTimeoutMs, idleTimeoutMs, maxRefusedConnections } from "./limits.ts"
+import { type Dependencies, HttpClient } from "./HttpClient.ts"
+import { forwardTimeoutMs, idleTimeoutMs, maxRefusedConnections, toldIdleMs } from "./limits.ts"
 import { type OpenSocket, OpenSockets, SocketDeadlines, Unread } from "./OpenSockets.ts"
+import { PlainConnection } from "./PlainConnection.ts"
 import type { Flow, Scheduler } from "./Scheduler.ts"
 import type { Settings } from "./settings.ts"
-import { answerByProblems, sendProblem, setHeaders } from "./web.ts"
+import { answerByProblems, type RequestHead, sendProblem, setHeaders } from "./web.ts"
 
 /** Decides whether a client may make a request of the operator. If it may not, calls `refuse`, now or later. */
 type OperatorCheck = (isForRows: boolean, refuse: (problem: string) => void) => boolean
@@ -56,18 +58,8 @@ export interface PortEvents extends Pick<Dependencies, "identity" | "refused" | 
   readonly failed: (problem: string, cause?: unknown) => void
 }
 
-/** The idle time that clients are told. It is below `idleTimeoutMs`, so that they give up a connection first. */
-const toldIdleMs = 70_000
-
 /** How long a connection beyond the limit may take to learn why it is refused. */
 const refusedMs = 1000
-
-/** An HTTP connection with its jobs and its requests. */
-interface HttpClient {
-  readonly client: OpenSocket
-  readonly flow: Flow
-  readonly connection: HttpConnection
-}
 
 /** Checks the token of a WebSocket anew for each request, so that open connections do not allow more guesses. */
 const operatorCheckOf =
@@ -120,6 +112,7 @@ export const listen: (
     answerByProblems(server, webSockets, (socket) => connections.answersOn(socket), commonHeaders)
     webSockets.on("headers", (lines) => lines.push(...Object.entries(commonHeaders()).map((pair) => pair.join(": "))))
     server.on("connection", (socket) => connections.accept(socket))
+    webSocketPort.intercept((socket, pass) => connections.read(socket, pass))
     server.on("tlsClientError", (error, socket) => {
       events.refused("WrongProof", tlsProblemOf(error, socket) ?? error.message, Port.addressOf(socket))
     })
@@ -134,6 +127,7 @@ export const listen: (
     })
     const leave = () => {
       server.closeIdleConnections()
+      connections.closeIdle()
       after(closeTimeoutMs, () => connections.destroyAll())
     }
     return yield* webSocketPort.listen({ whom: "clients", hostname, port, failed: events.failed, leave })
@@ -145,6 +139,9 @@ class Connections {
   /** By the address of the other end. With TLS, a request has another socket than its connection. */
   private readonly clients = new Map<string, OpenSocket>()
   private readonly httpClients = new WeakMap<Duplex, HttpClient>()
+  /** The connections that Node's server does not know yet, and the requests of those that it does. */
+  private readonly plain = new Set<PlainConnection>()
+  private readonly pipelines = new WeakMap<Duplex, HttpConnection>()
   /** The connections beyond the limit, while they may still ask why they are refused. */
   private readonly surplus = new Set<Socket>()
   private readonly after: Timers["after"]
@@ -195,22 +192,42 @@ class Connections {
     })
   }
 
+  /** Reads a new connection, once it is secure, for as long as it has only plain calls. */
+  read(socket: Socket, pass: () => void): void {
+    const forget = () => this.plain.delete(connection)
+    const connection: PlainConnection = new PlainConnection(socket, {
+      clientOf: (head) => {
+        const client = this.httpClientOf(socket)
+        if (client !== undefined) this.locate(client.open, head)
+        return client
+      },
+      pass: () => {
+        forget()
+        socket.off("close", forget)
+        pass()
+      },
+    }, this.with)
+    this.plain.add(connection)
+    socket.on("close", forget)
+  }
+
   request(incoming: IncomingMessage, outgoing: ServerResponse): void {
-    const http = this.httpClients.get(incoming.socket) ?? this.beginHttp(incoming.socket)
-    if (http === undefined) return sendProblem(outgoing, 503, this.noRoom)
-    const { client, connection, flow } = http
-    client.isIdle = false
-    this.with.deadlines.clear(client)
+    const { socket } = incoming
+    const client = this.httpClientOf(socket)
+    if (client === undefined) return sendProblem(outgoing, 503, this.noRoom)
+    client.wake()
     const answer = () => {
-      this.locate(client, incoming)
-      new Exchange(incoming, outgoing, client, flow, this.with).admit()
+      this.locate(client.open, incoming)
+      new Exchange(incoming, outgoing, client).admit()
     }
-    connection.add({ outgoing, answer })
+    const pipeline = this.pipelines.get(socket) ?? new HttpConnection(socket, () => client.rest())
+    this.pipelines.set(socket, pipeline)
+    pipeline.add({ outgoing, answer })
   }
 
   /** The HTTP answers on a connection that are not completely sent. */
   answersOn(socket: Duplex): ReadonlyArray<ServerResponse> {
-    return this.httpClients.get(socket)?.connection.answers ?? []
+    return this.pipelines.get(socket)?.answers ?? []
   }
 
   /** A refused WebSocket is answered like any other request. A WebSocket cannot start while an answer is under way. */
@@ -256,6 +273,10 @@ class Connections {
     enter({ connection, flow, guest, isOperator: operatorCheckOf(credentials, isOfPage(request), this.with) })
   }
 
+  closeIdle(): void {
+    for (const connection of this.plain) connection.closeIfIdle()
+  }
+
   destroyAll(): void {
     for (const { socket } of this.sockets) socket.destroy()
     for (const socket of this.surplus) socket.destroy()
@@ -267,7 +288,7 @@ class Connections {
   }
 
   /** Counts a connection for the client of this request. */
-  private locate(client: OpenSocket, incoming: IncomingMessage): void {
+  private locate(client: OpenSocket, incoming: RequestHead): void {
     const address = addressOf(incoming, this.with.settings)
     if (address !== client.address) OpenSockets.readdress(client, address, [this.sockets, this.with.guests.sockets])
   }
@@ -282,20 +303,18 @@ class Connections {
     })
   }
 
-  /** Call it at the first request. Returns `undefined` if the connection is beyond the limit, or has ended. */
-  private beginHttp(socket: Socket): HttpClient | undefined {
-    const { deadlines, scheduler } = this.with
-    const client = this.clients.get(Port.nameOf(socket))
-    if (client === undefined) return undefined
+  /** Returns `undefined` if the connection is beyond the limit, or has ended before its first request. */
+  private httpClientOf(socket: Socket): HttpClient | undefined {
+    const known = this.httpClients.get(socket)
+    if (known !== undefined) return known
+    const { scheduler } = this.with
+    const open = this.clients.get(Port.nameOf(socket))
+    if (open === undefined) return undefined
     const flow = scheduler.connect(Port.addressOf(socket), "HTTP")
-    const connection = new HttpConnection(socket, () => {
-      client.isIdle = true
-      deadlines.set(client, idleTimeoutMs, () => socket.destroy())
-    })
-    const http = { client, flow, connection }
-    this.httpClients.set(socket, http)
+    const client = new HttpClient(open, flow, this.with)
+    this.httpClients.set(socket, client)
     socket.on("close", () => scheduler.disconnect(flow))
-    return http
+    return client
   }
 
   private admitGuest(socket: Socket): Verdict | undefined {

@@ -7,7 +7,7 @@
 import { Buffer, isAscii } from "node:buffer"
 import * as http from "node:http"
 import { type IncomingMessage, type ServerResponse, STATUS_CODES } from "node:http"
-import type { Duplex } from "node:stream"
+import type { Duplex, Writable } from "node:stream"
 import { TLSSocket } from "node:tls"
 // @ts-types="@types/ws"
 import type { WebSocketServer } from "ws"
@@ -22,16 +22,18 @@ import {
 } from "../wire/http.ts"
 import { blank } from "../wire/problem.ts"
 
+/** What admission needs of a request. */
+export type RequestHead = Pick<IncomingMessage, "method" | "url" | "httpVersion" | "headers" | "socket">
+
 const hasNoBody = new Set(["GET", "HEAD"])
 
 /** The scheme of a request. One port may serve both. */
-export const schemeOf = ({ socket }: IncomingMessage): "http" | "https" =>
-  socket instanceof TLSSocket ? "https" : "http"
+export const schemeOf = ({ socket }: RequestHead): "http" | "https" => socket instanceof TLSSocket ? "https" : "http"
 
 const originOf = memoizeLast((url) => URL.parse(url)?.origin)
 
 /** The URL of a request, as its routes get it. It may be invalid. */
-export const urlOf = (incoming: IncomingMessage): string => {
+export const urlOf = (incoming: RequestHead): string => {
   const { headers: { host }, url: sent = "/" } = incoming
   // The parser of URLs would take a backslash for a slash. For a proxy it is part of a segment, as RFC 3986 has it.
   const url = sent.includes("\\") ? sent.replace(/^[^?]*/, (path) => path.replaceAll("\\", "%5C")) : sent
@@ -125,10 +127,10 @@ export const cancel = async (body: Body): Promise<void> => {
 }
 
 /** A longer body is sent in parts, which show how fast the client reads. */
-const partBytes = 65_536
+export const partBytes = 65_536
 
 /** Waits until the written data has left, or the client has disconnected. */
-const drained = (outgoing: ServerResponse): Promise<void> =>
+const drained = (outgoing: Writable): Promise<void> =>
   new Promise((resolve) => {
     const done = () => {
       outgoing.off("drain", done).off("close", done)
@@ -140,16 +142,27 @@ const drained = (outgoing: ServerResponse): Promise<void> =>
 /** Hears how much of a response its client has yet to read. */
 type OnUnread = (bytes: number) => void
 
-/** Sends a complete body, after its head. */
-const sendWhole = async (body: Uint8Array, outgoing: ServerResponse, onUnread: OnUnread): Promise<void> => {
+/** Writes a body no faster than the client reads it. Returns its last part, unless the client has disconnected. */
+export const writeAllButLast = async (
+  body: Uint8Array,
+  outgoing: Writable,
+  onUnread: OnUnread,
+): Promise<Uint8Array | undefined> => {
   let at = 0
   for (; at + partBytes < body.length; at += partBytes) {
     onUnread(body.length - at)
     if (!outgoing.write(body.subarray(at, at + partBytes))) await drained(outgoing)
-    if (outgoing.destroyed) return
+    if (outgoing.destroyed) return undefined
   }
-  onUnread(body.length - at)
-  outgoing.end(body.subarray(at))
+  return body.subarray(at)
+}
+
+/** Sends a complete body, after its head. */
+const sendWhole = async (body: Uint8Array, outgoing: ServerResponse, onUnread: OnUnread): Promise<void> => {
+  const last = body.length > partBytes ? await writeAllButLast(body, outgoing, onUnread) : body
+  if (last === undefined || outgoing.destroyed) return
+  onUnread(last.length)
+  outgoing.end(last)
 }
 
 const sendStream = async (body: ReadableStream<Uint8Array>, outgoing: ServerResponse, onUnread: OnUnread) => {
