@@ -10,7 +10,7 @@ import type { ActorKey } from "../model/ActorKey.ts"
 import * as Table from "../model/Table.ts"
 import { Internal, propsOf, ReadOnly } from "../replicated/machine/service/annotations.ts"
 import { Placement } from "../replicated/machine/service/Placement.ts"
-import { programOf } from "../replicated/machine/service/programOf.ts"
+import { effectOf } from "../replicated/machine/service/programOf.ts"
 import type { ProvidedByKey } from "../replicated/machine/service/Service.ts"
 import * as ReplicatedService from "../replicated/ReplicatedService.ts"
 import { queueOf } from "../services/stores/queue/ofActors.ts"
@@ -77,7 +77,7 @@ const handlerOf = (type: Type, handle: Handle, rpc: Rpc.Any, job: AnyJob | undef
       const turn = new Turn(type, state, key, call, isReadOnly, fiber.getRef(Current))
       // The procedure for a job's result has this payload.
       const given = reread !== undefined && isReplayed(call) ? reread(payload as Ended) : payload
-      const body = Effect.gen(() => programOf(handle(given, turn.self)))
+      const body = Effect.suspend(() => effectOf(handle(given, turn.self)))
       return Effect.map(Effect.provideService(body, Current, turn), (result) => {
         if (takesAnything && Effect.isEffect(result) && !Exit.isExit(result)) throw new Error(notRun)
         return [turn.end(), result]

@@ -37,6 +37,7 @@ export class Pending<Service> {
 
   /** The steps that leave a trace: the last one of each service, and those with changes. */
   get lasting(): ReadonlyArray<Step<Service>> {
+    if (this.all.length === 1) return this.all
     return this.all.filter((step) => step.encoded.length > 0 || step === this.latest(step.service))
   }
 

@@ -20,3 +20,7 @@ export const programOf = <A, E, R>(body: Body<A, E, R>): Program<A, E, R> => {
     "it returned neither a generator nor an Effect; write it with function* or Effect.fn, and without async",
   )
 }
+
+/** A body as an Effect. It dies where `programOf` throws. */
+export const effectOf = <A, E, R>(body: Body<A, E, R>): Effect.Effect<A, E, R> =>
+  isEffect(body) ? body : Effect.gen(() => programOf(body))
