@@ -15,7 +15,7 @@ import { once } from "../internal/memoize.ts"
 import * as Storable from "../model/storable/Storable.ts"
 import { isMutable } from "../replicated/machine/codec/Codecs.ts"
 import * as SchemaCodec from "../runtime/SchemaCodec.ts"
-import type { StoredRow, Wrapping } from "./tables.ts"
+import type { SharedRow, Wrapping } from "./tables.ts"
 
 /** The copy of a value, and whether it has changed since. */
 interface Copy<A> {
@@ -73,7 +73,7 @@ const allFieldsOf = memoize((wrapping: Wrapping): ReadonlyArray<Field> =>
 /** Whether the rows of this form have a part that cannot be frozen. */
 export const hasMutableParts = (wrapping: Wrapping): boolean => mutableFieldsOf(wrapping).length > 0
 
-const haveSameFields = (a: StoredRow, b: StoredRow): boolean =>
+const haveSameFields = (a: SharedRow, b: SharedRow): boolean =>
   Object.keys({ ...a, ...b }).every((name) => Object.is(a[name], b[name]))
 
 type Write = (value: unknown) => void
@@ -88,7 +88,7 @@ export class Copies {
   }
 
   /** The copy of a row, unwrapped. */
-  of(name: string, original: StoredRow, wrapping: Wrapping, write: Write): unknown {
+  of(name: string, original: SharedRow, wrapping: Wrapping, write: Write): unknown {
     const known = this.all.get(name)
     if (known !== undefined) return known.value
     const fields = this.isThawing ? allFieldsOf(wrapping) : mutableFieldsOf(wrapping)

@@ -31,7 +31,7 @@ import { migrationsOf } from "./PayloadMigrations.ts"
 import { isReplayed } from "./replayed.ts"
 import { lackOfRoom } from "./replayedRoom.ts"
 import { Room } from "./Room.ts"
-import { type Change, ownTable, type SharedTable, type StoredRow, type Wrapping } from "./tables.ts"
+import { type Change, ownTable, type SharedRow, type SharedTable, type Wrapping } from "./tables.ts"
 import { type Dates, datesOf } from "./timing.ts"
 import { rowKeyOf, type State, tableIn, type Type, withSystem, withTable } from "./Type.ts"
 import type { Own } from "./types.ts"
@@ -136,7 +136,7 @@ export class Turn implements Running {
     return copies.of(nameOfState, original, states, (copy) => this.write(copy))
   }
 
-  private lendRow(table: string, wrapping: Wrapping, row: StoredRow, setting: (row: unknown) => Change): unknown {
+  private lendRow(table: string, wrapping: Wrapping, row: SharedRow, setting: (row: unknown) => Change): unknown {
     const copies = this.copiesFor(wrapping)
     const own = wrapping.unwrap(row)
     if (copies === undefined) return own

@@ -29,7 +29,7 @@ import * as StoredCallers from "./StoredCallers.ts"
 import { migrationsOfJob, type Worker } from "./jobs/Work.ts"
 import { type Draft, type Entry, type EntryKey, isOfJob, Outbox } from "./Outbox.ts"
 import { migrationsOf, PayloadMigrations } from "./PayloadMigrations.ts"
-import { share, type Shared, type SharedTable, type StoredRow, type Wrapping, wrappingOf } from "./tables.ts"
+import { share, type Shared, type SharedRow, type SharedTable, type Wrapping, wrappingOf } from "./tables.ts"
 import type { StateIndexes } from "./types.ts"
 import { withMarks } from "./placement.ts"
 
@@ -136,7 +136,7 @@ export class Type {
       indexes: Record.map(indexes, (selector, index) => {
         const what = `the index "${index}" of the actor "${name}"`
         const keyOf = typeof selector === "function" ? selector : functionOf(selector, state.ast, what)
-        const ofRow = (row: StoredRow) => keyOf(this.states.unwrap(row), row.actor)
+        const ofRow = (row: SharedRow) => keyOf(this.states.unwrap(row), row.actor)
         return wrappingCode("actor", codeOf(keyOf), ofRow, this.states.readsOf(codeOf(keyOf)))
       }),
     })

@@ -17,21 +17,21 @@ import type { TableValue } from "../model/table/value.ts"
 import type { OwnTable } from "./types.ts"
 
 /** A row of a service's table. */
-export interface StoredRow {
+export interface SharedRow {
   readonly actor: ActorKey
   readonly [field: string]: unknown
 }
 
 /** A table of the service. */
-export type SharedTable = Table.Table<StoredRow, Key, Table.Indexes>
+export type SharedTable = Table.Table<SharedRow, Key, Table.Indexes>
 
 /** How a state or a row is stored: a struct with `actor` among its fields, anything else in the field `value`. */
 export interface Wrapping {
-  readonly schema: Schema.Codec<StoredRow, unknown>
-  readonly wrap: (actor: ActorKey, value: unknown) => StoredRow
-  readonly unwrap: (row: StoredRow) => unknown
+  readonly schema: Schema.Codec<SharedRow, unknown>
+  readonly wrap: (actor: ActorKey, value: unknown) => SharedRow
+  readonly unwrap: (row: SharedRow) => unknown
   /** Like `unwrap`, but it freezes nothing. */
-  readonly unwrapThawed: (row: StoredRow) => unknown
+  readonly unwrapThawed: (row: SharedRow) => unknown
   /** The stored fields behind an index, if it declares its own. A migration of other fields leaves that index as it is. */
   readonly readsOf: (code: Code) => Code["reads"]
 }
@@ -56,7 +56,7 @@ export const wrappingOf = ({ schema: actor }: ActorKeys, schema: Schema.Top, wha
     const stored: Schema.Top = Schema.Struct({ actor, value: schema })
     // The Schemas of a definition need no services.
     const codec = stored as Wrapping["schema"]
-    const unwrap = ({ value }: StoredRow) => value
+    const unwrap = ({ value }: SharedRow) => value
     return {
       schema: codec,
       wrap: (actor, value) => ({ actor, value }),
@@ -106,7 +106,7 @@ export const share = (keys: ActorKeys, own: Schema.Top, what: string): Shared =>
   }
   const wrapping = wrappingOf(keys, row, `a row of ${what}`)
   const prefixed = ({ code, keyOf }: IndexDefinition) =>
-    wrappingCode("actor", code, (stored: StoredRow) => {
+    wrappingCode("actor", code, (stored: SharedRow) => {
       const key = keyOf(wrapping.unwrap(stored))
       return key === undefined ? undefined : within(keys.partsOf(stored.actor), key)
     }, wrapping.readsOf(code))
@@ -172,7 +172,7 @@ export interface Access {
   readonly parts: Parts
   readonly read: () => Readable
   /** Unwraps a row for the handler, or a copy of it. `setting` makes the change that would write that. */
-  readonly lend: (row: StoredRow, setting: (row: unknown) => Change) => unknown
+  readonly lend: (row: SharedRow, setting: (row: unknown) => Change) => unknown
   /** Throws what the change would throw, but does not make it. */
   readonly check: (change: Change) => void
   readonly write: (change: Change) => void
@@ -189,7 +189,7 @@ export const ownTable = (
   const writing = (key: Key, apply: Change["apply"]) =>
     Effect.sync(() => write({ key: () => within(parts, key), apply }))
   // The table has no other rows.
-  const ownRow = (stored: unknown) => lend(stored as StoredRow, setting)
+  const ownRow = (stored: unknown) => lend(stored as SharedRow, setting)
   const found = (stored: unknown) => Option.map(Option.fromUndefinedOr(stored), ownRow)
   const range = (query: AnyRange = {}) => {
     checkOptions<object>("a range of an actor's table", query, queryForms, "all")
