@@ -39,8 +39,8 @@ const startNode = (way: Way): Rung["start"] =>
 export const http: Ladder = {
   title: "A counter over HTTP",
   description:
-    "One process. The floor is `node:http`. The port adds admission and limits. The API adds Schemas and a client, whose " +
-    "replica answers at once. The whole node has a log, and syncs each call. The last row adds web requests and Effect's " +
+    "One process. The floor is `node:http`. The port reads plain calls without that, and adds admission and limits. The API " +
+    "adds Schemas and a client, whose replica answers at once. The whole node has a log, and syncs each call. The last row adds web requests and Effect's " +
     "router, which `/v1/kv` and an author's own routes pass, and procedures usually do not.",
   rungs: [
     ...["floor", "port", "API"].map((layer) => ({ name: layer, start: startServer(layer) })),
