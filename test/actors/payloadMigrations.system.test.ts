@@ -110,14 +110,15 @@ inCluster("old payloads are converted once, keep their other fields, and new one
   ])
 }, options)
 
-inCluster("a payload for which the step fails is listed, and a rollback brings it back with all others", function* () {
+inCluster("a rollback brings back every payload, also one for which the step has failed", function* () {
   yield* Effect.forEach([3, 13], makeAll)
   yield* deploy([toCents], { isDown: true })
   yield* makeAll(700)
   yield* deploy([toCents, toEuros])
-  expect((yield* seenLater).filter((line) => line.startsWith("job"))).toEqual(
-    ["job 13, ran with 13", "job 3, ran with 3", "job 7, ran with 7"],
-  )
+  expect(yield* seenLater).toEqual([
+    ...["job 13, ran with 13", "job 3, ran with 3", "job 7, ran with 7"],
+    ...["message 13", "message 3", "message 7", "timer 13", "timer 3", "timer 7"],
+  ])
   expect(yield* faults).toEqual([])
 }, options)
 
