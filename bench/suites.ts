@@ -31,6 +31,7 @@ import { sockets } from "./suites/sockets.ts"
 import { spin } from "./suites/spin.ts"
 import { storesChaos } from "./suites/stores-chaos.ts"
 import { stores } from "./suites/stores.ts"
+import { tables } from "./suites/tables.ts"
 import { throughput } from "./suites/throughput.ts"
 import { transactions } from "./suites/transactions.ts"
 import { views } from "./suites/views.ts"
@@ -49,6 +50,7 @@ export const suites: Suites = [
   etcd,
   growth,
   actors,
+  tables,
   neighbours,
   deploys,
   partitions,

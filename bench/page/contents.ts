@@ -64,6 +64,7 @@ export const contents: Contents = {
     { title: "Memory and disk" },
   ],
   "actors": [{ title: "Calls to actors" }, { title: "Messages, timers and idle actors" }],
+  "tables": [],
   "neighbours": [{ title: "A healthy actor beside a bad neighbour", hasNotes: true }],
   "deploys": [{ title: "A rolling deploy with two migrations", hasNotes: true }],
   "partitions": [{ title: "Simulated partitions" }, { title: "Real partitions" }, { title: "A real split" }],
