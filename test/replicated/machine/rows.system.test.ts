@@ -210,6 +210,26 @@ it("a table moves into its store in short steps, which still outrun its new rows
   expect([stepAfter(2000, 4), stepAfter(0, 5)]).toEqual([1024, 976])
 })
 
+it.each([100, 1000, 1400])(
+  "a move catches up with %i new rows per step, even if its slices have no time",
+  (perStep) => {
+    const base = new Base(1, new Stores(new MemoryEngine(Effect.void)).open(), new RowCache(1000), 500)
+    const grown = (rows: Rows, count: number) =>
+      changed(rows, Array.from({ length: count }, (_, n) => [rows.size + n, n]))
+    let rows = grown(over(base), 500)
+    const taken: Array<number> = []
+    for (let batches = 1; base.size < rows.size && batches < 60; batches++) {
+      const { size } = base
+      rows = grown(rows, perStep)
+      if (rows.contents instanceof OnStore) rows.contents.write({ batches, underWay: 0, isOver: () => true })
+      taken.push(base.size - size)
+    }
+    expect(base.size).toBe(rows.size)
+    expect(taken[0], "a small debt is left to the slices").toBe(Math.min(perStep, 1024))
+    expect(Math.max(...taken)).toBeLessThanOrEqual(1536)
+  },
+)
+
 it("huge rows stay out of the store while there is memory for them, and keep their value and digest", () => {
   const base = newBase()
   const edits = (round: number) => [0, 1, 2, 3].map((key) => [key, (key === 0 ? 1 : 5e6) + round] as const)

@@ -14,6 +14,7 @@ import type { IsOver } from "../run/slice.ts"
 import { apply, type Patch, whole } from "../stored/Patch.ts"
 import { digestOfRow } from "../stored/Stored.ts"
 import * as Keys from "./keys.ts"
+import { fullQuota, MoveIn } from "./MoveIn.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // The rows of a store that were used last. They keep their decoded values.
@@ -142,7 +143,7 @@ export interface Change {
 export interface Progress {
   readonly batches: number
   readonly underWay: number
-  /** Ends the move of a table into the store for this turn. It still takes as many rows as calls have added. */
+  /** Ends the move of a table into the store for this turn. It still takes enough rows to outrun the calls. */
   readonly isOver?: IsOver
 }
 
@@ -178,8 +179,8 @@ export class Base {
   /** The version that it follows, and how many batches were installed when it began to. */
   target: { readonly contents: Contents<Row>; readonly since: number } | undefined
   private history: Array<Step> = []
-  /** While its table moves in, how many changes the last step has left. */
-  private backlog: number | undefined
+  /** Set until the store has caught up with a table that moves in. */
+  private moveIn: MoveIn | undefined
   private readonly spaces = new Map<string | undefined, string>()
   /** What the last scan of each kind has yielded. */
   private readonly lastScans = new Map<string, Yield>()
@@ -191,7 +192,7 @@ export class Base {
     this.store = store
     this.cache = cache
     this.size = store.count(under(this.spaceOf(undefined)))
-    this.backlog = this.size === 0 ? movingRows : undefined
+    this.moveIn = this.size === 0 ? new MoveIn(movingRows) : undefined
   }
 
   get indexNames(): ReadonlyArray<string> {
@@ -265,18 +266,17 @@ export class Base {
 
   /** Takes a step with the first of these changes, of which there are about `count`. Returns whether those were all. */
   advance(pending: Iterable<Change>, count: number, { batches, isOver, underWay }: Progress): boolean {
-    const arrived = this.backlog === undefined ? Infinity : Math.max(0, count - this.backlog)
-    const limit = Math.min(knobs.changesPerStep, arrived + knobs.movedPerStep)
+    const { max, min } = this.moveIn === undefined ? fullQuota() : this.moveIn.quotaOf(count)
     const changes: Array<Change> = []
     let [length, isDone] = [0, true]
     for (const change of pending) {
-      isDone = changes.length < limit && length < knobs.lengthPerStep &&
-        (changes.length < arrived || isOver?.() !== true)
+      isDone = length < knobs.lengthPerStep && (changes.length < min || (changes.length < max && isOver?.() !== true))
       if (!isDone) break
       length += this.write(change)
       changes.push(change)
     }
-    if (this.backlog !== undefined) this.backlog = isDone ? undefined : count - changes.length
+    if (isDone) this.moveIn = undefined
+    else this.moveIn?.took(changes.length)
     if (changes.length === 0) return isDone
     this.history.push({ changes, horizon: batches + underWay })
     this.step++
