@@ -114,7 +114,7 @@ export class Stretches {
     else stretch.filter?.add(key)
     if (stretch.count === 0) this.all.splice(at, 1)
     else if (stretch.count > knobs.maxStretchKeys || (stretch.length > knobs.maxStretchLength && stretch.count > 1)) {
-      this.halve(at)
+      this.split(at)
     }
   }
 
@@ -187,19 +187,23 @@ export class Stretches {
     return at
   }
 
-  /** If it has a filter, both halves get one. A unique index that grows would otherwise have to earn them again and again. */
-  private halve(at: number): void {
+  /**
+   * The parts are unequal. With scattered keys, equal ones would all be full at the same time, and their splits would stall the node.
+   * If it has a filter, both parts get one. A unique index that grows would otherwise have to earn them again and again.
+   */
+  private split(at: number): void {
     const stretch = this.at(at)
-    const [half, { filter }] = [stretch.count >> 1, stretch]
-    const pairs = this.db.scan(intervalOf(stretch), filter === undefined ? half : Infinity, false)
-    const [low] = around(pairs.slice(0, half))
+    const { count, filter } = stretch
+    const lowCount = Math.round(0.4 * count)
+    const pairs = this.db.scan(intervalOf(stretch), filter === undefined ? lowCount : Infinity, false)
+    const [low] = around(pairs.slice(0, lowCount))
     if (low === undefined) throw new Error("the store of rows lacks keys that it has counted")
-    this.all.splice(at, 1, { ...low, filter: filter && filterOf(pairs.slice(0, half)) }, {
+    this.all.splice(at, 1, { ...low, filter: filter && filterOf(pairs.slice(0, lowCount)) }, {
       ...stretch,
       first: after(low.last),
       count: stretch.count - low.count,
       length: stretch.length - low.length,
-      filter: filter && filterOf(pairs.slice(half)),
+      filter: filter && filterOf(pairs.slice(lowCount)),
     })
   }
 

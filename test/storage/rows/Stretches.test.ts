@@ -30,3 +30,18 @@ it.each([1, 2])("Scans for a beginning find every key, and most empty ones skip 
   expect(stretches.all.length).toBeGreaterThan(3)
   expect(empty.read).toBeLessThan(empty.asked / 10)
 })
+
+it("Evenly scattered keys do not fill all stretches at the same time", () => {
+  const db = new MemoryEngine(Effect.void).open(undefined)
+  const stretches = new Stretches(db, [])
+  const splitsPerThousand = Array.from({ length: 80 }, (_, thousand) => {
+    const before = stretches.all.length
+    for (let n = 1000 * thousand; n < 1000 * (thousand + 1); n++) {
+      const key = `1.email:s${(Math.imul(n, 0x9E3779B1) >>> 0).toString(16).padStart(8, "0")} `
+      db.set(key, "x")
+      stretches.note(key, 1, 0)
+    }
+    return stretches.all.length - before
+  })
+  expect(Math.max(...splitsPerThousand)).toBeLessThan(stretches.all.length / 4)
+})
