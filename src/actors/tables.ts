@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { Effect, Formatter, Iterable, Option, Predicate, Result, Schema, SchemaAST } from "effect"
+import { Array as Arr, Effect, Formatter, Iterable, Option, Predicate, Result, Schema, SchemaAST } from "effect"
 import { checkOptions } from "../internal/options.ts"
 import type { ActorKey, ActorKeys } from "../model/ActorKey.ts"
 import * as Table from "../model/Table.ts"
@@ -84,8 +84,8 @@ export const wrappingOf = ({ schema: actor }: ActorKeys, schema: Schema.Top, wha
 
 type Parts = readonly [Part, ...Array<Part>]
 
-const within = (parts: Parts, key: Key): Parts =>
-  typeof checked(key, "a key") === "object" ? [...parts, ...key as Parts] : [...parts, key as Part]
+/** A row keeps its keys, and V8 would give the result of a spread room for 16 more parts. */
+const within = (parts: Parts, key: Key): Parts => Arr.appendAll(parts, Arr.ensure(checked(key, "a key")))
 
 /** A table of all actors of a type, made from that of one. */
 export interface Shared extends Wrapping {
