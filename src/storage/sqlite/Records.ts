@@ -111,9 +111,9 @@ interface LogPlaces {
   readonly entries: Map<number, Place>
 }
 
-/** The records of a segment. */
+/** The records of a segment that are current, or that a text may depend on. */
 interface Usage {
-  readonly places: Array<Place>
+  readonly places: Set<Place>
   length: number
   currentLength: number
 }
@@ -130,7 +130,7 @@ class Catalog {
 
   usageOf(segment: number): Usage {
     let usage = this.segments.get(segment)
-    if (usage === undefined) this.segments.set(segment, usage = { places: [], length: 0, currentLength: 0 })
+    if (usage === undefined) this.segments.set(segment, usage = { places: new Set(), length: 0, currentLength: 0 })
     return usage
   }
 
@@ -195,7 +195,7 @@ class Catalog {
 
   private count(place: Place): void {
     const usage = this.usageOf(place.frame.segment)
-    usage.places.push(place)
+    usage.places.add(place)
     usage.length += place.length
     usage.currentLength += place.length
     this.length += place.length
@@ -204,8 +204,10 @@ class Catalog {
 
   private outdate(place: Place | undefined): void {
     if (place === undefined) return
+    const usage = this.usageOf(place.frame.segment)
     place.isCurrent = false
-    this.usageOf(place.frame.segment).currentLength -= place.length
+    if (place.held === undefined) usage.places.delete(place)
+    usage.currentLength -= place.length
     this.currentLength -= place.length
   }
 }
@@ -334,7 +336,7 @@ export class Records {
    * replaced. The file stays for as long as such a text.
    */
   private vacate(segment: number): ReadonlyArray<Place> {
-    const { places } = this.catalog.usageOf(segment)
+    const places = Array.from(this.catalog.usageOf(segment).places)
     this.segments.keepFor(segment, places.flatMap(({ held, isCurrent }) => isCurrent ? [] : held?.deref() ?? []))
     return places.filter(({ isCurrent }) => isCurrent)
   }
