@@ -185,6 +185,8 @@ export class HttpConnection {
   constructor(socket: Duplex, onIdle: () => void) {
     this.socket = socket
     this.onIdle = onIdle
+    // Node's server resumes the socket after each request. It stops reading only at the event, which a paused socket does not repeat.
+    socket.on("resume", () => this.isPaused && socket.pause().emit("pause"))
   }
 
   /** The answers that are not completely sent, in the order of their requests. */
