@@ -22,6 +22,8 @@ import { partBytes, problemText, type RequestHead, writeAllButLast } from "./web
 /** The socket pauses once so much waits behind a request. */
 const maxWaitingBytes = 65_536
 
+const endsEarly = "the body ends before its Content-Length: send it again"
+
 /** The port of a connection. */
 export interface Host {
   /** Counts the connection for the client of this request. Returns `undefined` if there is no room for it. */
@@ -154,7 +156,10 @@ export class PlainConnection {
   }
 
   /** Like Node's server, it takes a client that has stopped sending for one that has left. */
-  private readonly onEnd = (): void => void this.socket.end()
+  private readonly onEnd = (): void => {
+    if (this.arriving === undefined) this.socket.end()
+    else this.socket.end(problemText(400, endsEarly, clusterHeadersOf(this.with.identity())))
+  }
 
   private readonly onError = (): void => void this.socket.destroy()
 
@@ -208,17 +213,19 @@ export class PlainConnection {
       if (!this.socket.writable) return
       this.call = undefined
       client.rest()
-      this.socket.resume()
+      if (this.waitingBytes < maxWaitingBytes) this.socket.resume()
       this.read()
     })
   }
 
+  /** Node's parser reads past the stream, so later bytes would overtake any that were left in it, or put back. */
   private leave(): void {
     const { socket } = this
     socket.pause().off("data", this.onData).off("end", this.onEnd).off("close", this.onClose).off("error", this.onError)
-    socket.unshift(this.joined())
+    for (let more; socket.readableLength > 0 && (more = socket.read()) !== null;) this.chunks.push(more)
     this.host.pass()
     socket.resume()
+    socket.emit("data", this.joined())
   }
 
   private joined(): Uint8Array {

@@ -1,8 +1,8 @@
 /** Short calls that a node answers right on their socket, beside the same calls through Node's server. */
-import { expect, it } from "vitest"
+import { expect, it, onTestFinished, vi } from "vitest"
 import { Deferred, Effect, Exit, Scope } from "effect"
 import { Buffer } from "node:buffer"
-import { connect as connectTcp, type Socket } from "node:net"
+import { connect as connectTcp, Socket } from "node:net"
 import { connect as connectTls } from "node:tls"
 import { Timers } from "../../../src/internal/time/Timers.ts"
 import { NodeId } from "../../../src/model/NodeId.ts"
@@ -159,6 +159,49 @@ it("calls that do not wait are answered in order, however their bytes are cut, a
       yield* until(() => line.heard.endsWith(`${bodies.at(-1)}"}`))
       expect(line.heard.match(/#\d+é*/g), `seed ${seed}`).toEqual(bodies)
     }
+  })))
+
+it("no bytes overtake others when Node's server takes over a connection with a backlog", () =>
+  run(Effect.gen(function* () {
+    const url = yield* serveDirectly((request) => Effect.andThen(Effect.yieldNow, echo(request)))
+    const long = Array.from({ length: 100_000 }, (_, number) => `#${number}`).join("")
+    const bodies = ["#first", "#odd", ...Array.from({ length: 70 }, (_, number) => `#${number}`), long]
+    for (let round = 0; round < 8; round++) {
+      const line = yield* dial(url)
+      line.socket.write(bodies.map((body) => call(body, body === "#odd" ? "X-Tab:\ta\r\n" : "")).join(""))
+      yield* until(() => line.isOver() || (answers(line.heard) === bodies.length && line.heard.endsWith('"}')))
+      expect(line.heard.match(/#[^"]*/g)?.join() === bodies.join()).toBe(true)
+    }
+  })))
+
+it.each([["plain calls", ""], ["requests for Node's server", "X-Tab:\ta\r\n"]])(
+  "a node reads little ahead of the %s that it has answered",
+  (_, lines) =>
+    run(Effect.gen(function* () {
+      const pause = vi.spyOn(Socket.prototype, "pause")
+      onTestFinished(() => pause.mockRestore())
+      const one = call("x".repeat(8000), lines)
+      let [begun, mostAhead] = [0, 0]
+      const url = yield* serveDirectly(() => {
+        const own = pause.mock.contexts.find((socket) => socket instanceof Socket && socket.localPort === portOf(url))
+        if (own instanceof Socket) mostAhead = Math.max(mostAhead, own.bytesRead - begun * one.length)
+        begun++
+        return Effect.as(Effect.repeat(Effect.yieldNow, { times: 5 }), { status: 204, headers: {}, text: "" })
+      })
+      const line = yield* dial(url)
+      line.socket.write(one.repeat(1000))
+      yield* until(() => answers(line.heard) === 1000)
+      expect(mostAhead).toBeGreaterThan(0)
+      expect(mostAhead).toBeLessThan(2 ** 20)
+    })),
+)
+
+it("a body that ends too early is refused", () =>
+  run(Effect.gen(function* () {
+    const line = yield* dial(yield* serveDirectly(echo))
+    line.socket.end(call("abc").slice(0, -1))
+    yield* until(line.isOver)
+    expect(line.heard).toMatch(/^HTTP\/1.1 400 .*ends before its Content-Length/s)
   })))
 
 it("thousands of calls in one piece are answered, although none of them has to wait", () =>
