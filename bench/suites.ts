@@ -35,6 +35,7 @@ import { tables } from "./suites/tables.ts"
 import { throughput } from "./suites/throughput.ts"
 import { transactions } from "./suites/transactions.ts"
 import { views } from "./suites/views.ts"
+import { work } from "./suites/work.ts"
 
 /** Every suite, in the order of `deno task bench all` and of the page of benchmarks. */
 export const suites: Suites = [
@@ -47,6 +48,7 @@ export const suites: Suites = [
   live,
   ladder,
   httpLadder,
+  work,
   etcd,
   growth,
   actors,

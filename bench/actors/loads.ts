@@ -43,7 +43,7 @@ export const addsByHttp = (url: string): Effect.Effect<Calls, never, Scope.Scope
   )
 
 /** Waits until the senders have neither messages nor timers left. */
-const drained = Effect.flatMap(
+export const drained = Effect.flatMap(
   contractOf("Sender").client,
   ({ _messages }) =>
     Effect.repeat(_messages({ limit: 1, onlyFaulty: false }), {

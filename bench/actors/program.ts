@@ -27,13 +27,13 @@ export const Sender = Actor.make("Sender", {
   ),
 })
 
-const CounterServer = Actor.implement(Counter, {
+export const CounterServer = Actor.implement(Counter, {
   state: Schema.Int,
   initial: 0,
   handlers: { Add: ({ by }, counter) => counter.update((count) => count + by) },
 })
 
-const SenderServer = Actor.implement(Sender, {
+export const SenderServer = Actor.implement(Sender, {
   state: Schema.Int,
   initial: 0,
   uses: [Counter],

@@ -18,20 +18,29 @@ const Customer = Schema.Struct({
 })
 const Rows = Table.schema(Customer, { key: ({ id }) => id, unique: { email: ({ email }) => email } })
 
-const Customers = ReplicatedService.make("Customers", {
+export const Customers = ReplicatedService.make("Customers", {
   rpcs: RpcGroup.make(),
   state: Rows,
   initial: Table.empty(Rows),
   handlers: {},
 })
 
-/** The lines of a CSV file, in the order of the keys, as an export has them. The addresses have no order. */
+/** The customer with this number, as JSON. The keys have the order of the numbers, and the addresses have none. */
+export const customerOf = (n: number) => ({
+  id: `${n}`.padStart(9, "0"),
+  name: `Müller, Ada ${n}`,
+  email: `${(Math.imul(n, 0x9E3779B1) >>> 0).toString(36)}@example.com`,
+  balance: (n % 20_000 - 500) / 100,
+  isActive: n % 3 > 0,
+  since: new Date(1.7e12 + n * 1000).toISOString(),
+})
+
+/** The lines of a CSV file, in the order of the keys, as an export has them. */
 export function* linesOf(rows: number): Generator<string> {
   yield "id,name,email,balance,isActive,since\n"
   for (let n = 0; n < rows; n++) {
-    const [id, mailbox] = [`${n}`.padStart(9, "0"), (Math.imul(n, 0x9E3779B1) >>> 0).toString(36)]
-    const since = new Date(1.7e12 + n * 1000).toISOString()
-    yield `${id},"Müller, Ada ${n}",${mailbox}@example.com,${(n % 20_000 - 500) / 100},${n % 3 > 0},${since}\n`
+    const { balance, email, id, isActive, name, since } = customerOf(n)
+    yield `${id},"${name}",${email},${balance},${isActive},${since}\n`
   }
 }
 

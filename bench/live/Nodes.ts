@@ -37,7 +37,7 @@ export interface Nodes<Status extends Standing> {
 }
 
 /** Fails with the error output of a process, once it has ended. Skips its other output. */
-const endOf = (process: Process): Effect.Effect<never, ProcessFailed> =>
+export const endOf = (process: Process): Effect.Effect<never, ProcessFailed> =>
   Effect.retry(process.hear(Schema.Never), { while: ({ problem }) => problem.startsWith("unexpected line") })
 
 /** Starts every member on a new disk. */

@@ -51,6 +51,7 @@ export const contents: Contents = {
   "live": [],
   "ladder": [],
   "http-ladder": [],
+  "work": [],
   "etcd": [
     { title: "Synod's figures divided by etcd's", hasNotes: true },
     { title: "Puts", rows: { system: ["Synod"] } },

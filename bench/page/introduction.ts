@@ -53,6 +53,9 @@ excerpts of [\`bench/recorded\`](recorded). To renew a suite here, run
 their ratios for puts, processor time, memory and start-up, and says whether each differs by more than the noise. It needs git and Linux.
 With \`--actors\`, it takes eight minutes, and compares messages, timers, and the processor time of a call by HTTP.
 
+**Did it add work?** \`deno task bench work\` counts function calls, allocated bytes and system calls per call. The function calls repeat within 1 %,
+even on a busy machine, and [a system test](../CONTRIBUTING.md#the-work-of-a-call) holds them to [their record](work/record.json).
+
 **The machine.** Figures in virtual or simulated time are the same on every machine. Unless a suite names another, all others were measured on this one:
 ${formatMachine(machine)}.
 
