@@ -1,5 +1,5 @@
 /**
- * What an actor costs beside a row of a Table, and how fast messages and timers go.
+ * What an actor costs beside a row of a Table and beside a Durable Object, and how fast messages and timers go.
  *
  * @module
  */
@@ -8,7 +8,8 @@ import { WebSocketClient } from "@synod/synod"
 import { counted } from "../../src/internal/counted.ts"
 import { at } from "../../src/testing/compare/at.ts"
 import { type Cell, median, type Section } from "../../src/testing/compare/report/Report.ts"
-import { type Call, counters, inSpans, secondsOf, sendTo, timersOf } from "../actors/loads.ts"
+import { besideWorkerd } from "../actors/besideWorkerd.ts"
+import { type Call, counters, inSpans, manyCallers, secondsOf, sendTo, timersOf } from "../actors/loads.ts"
 import { Counter, Counters } from "../actors/program.ts"
 import { Effort } from "../harness/Effort.ts"
 import { platform } from "../harness/platform.ts"
@@ -26,8 +27,6 @@ const efforts = {
 } as const satisfies Record<Effort, unknown>
 type Sizes = typeof efforts[Effort]
 
-const callers = 64
-
 const inCluster = <A, E, R>(
   size: number,
   use: (site: Place, nodes: Pick<Nodes<never>, "pidOf">) => Effect.Effect<A, E, R>,
@@ -43,7 +42,7 @@ const anyKey = Effect.map(Random.nextIntBetween(1, counters), String)
 /** The rates of calls to actors and to rows, which take turns after a round to warm up, and their ratio. */
 const compare = Effect.fnUntraced(function* ({ calls, rounds }: Sizes, ...both: ReadonlyArray<(key: string) => Call>) {
   const rateOf = (call: (key: string) => Call) =>
-    secondsOf(Effect.replicateEffect(Effect.flatMap(anyKey, call), calls, { concurrency: callers, discard: true }))
+    secondsOf(Effect.replicateEffect(Effect.flatMap(anyKey, call), calls, { concurrency: manyCallers, discard: true }))
       .pipe(Effect.map((seconds) => calls / seconds))
   const rates = (yield* Effect.replicateEffect(Effect.forEach(both, rateOf), rounds + 1)).slice(1)
   return [0, 1].map((side) => median(rates.map((pair) => at(pair, side))))
@@ -75,7 +74,7 @@ const memoryOf = (fill: Call) =>
 
 const sectionsOf = ({ idle, many }: Sizes, calls: Array<Array<Cell>>, others: Array<Cell>): Array<Section> => [{
   title: "Calls to actors",
-  measured: `${callers} callers add to ${counted(counters, "counter")}: actors, or the rows of a service's Table.`,
+  measured: `${manyCallers} callers add to ${counted(counters, "counter")}: actors, or the rows of a service's Table.`,
   table: {
     columns: [
       { title: "by" },
@@ -103,6 +102,11 @@ const sectionsOf = ({ idle, many }: Sizes, calls: Array<Array<Cell>>, others: Ar
 const run = Effect.gen(function* () {
   const sizes = efforts[yield* Effort]
   const { idle, many } = sizes
+  yield* progress("beside workerd")
+  const ofWorkerd = yield* inCluster(
+    1,
+    ({ members, urls }, nodes) => besideWorkerd({ pid: nodes.pidOf(at(members, 0)), url: at(urls, 0) }),
+  )
   yield* progress("calls")
   const overHttp = yield* inCluster(1, ({ urls }) => byHttp(sizes, at(urls, 0)))
   const { calls, messages, timers } = yield* inCluster(3, () =>
@@ -115,15 +119,14 @@ const run = Effect.gen(function* () {
   const ofActors = yield* memoryOf(sendTo(idle, idle))
   const ofRows = yield* memoryOf(Effect.flatMap(Counters.client, ({ Fill }) => inSpans(idle, Fill)))
   const rates = [["client, three nodes", ...calls], ["HTTP, one node", ...overHttp]]
-  return {
-    sections: sectionsOf(sizes, rates, [many / messages, timers.seconds, timers.longestCallMs, ofActors, ofRows]),
-  }
+  const others = [many / messages, timers.seconds, timers.longestCallMs, ofActors, ofRows]
+  return { sections: [...sectionsOf(sizes, rates, others), ofWorkerd] }
 })
 
 /** Actors beside a service that does the same. */
 export const actors: Suite = {
   name: "actors",
   title: "Actors",
-  description: "Calls to actors beside a Table, messages, timers, and idle actors",
+  description: "Calls beside a Table and workerd, messages, timers, and idle actors. Downloads workerd",
   run: run.pipe(Effect.orDie, Effect.provide(platform)),
 }
