@@ -69,7 +69,8 @@ class PlainCall implements DirectJob {
 
   start(): void {
     const { admitted: { client, guest, head: { headers }, route }, body } = this
-    this.fiber = client.run(this, route, { headers, body, guest })
+    // A call that has waited for its turn may get it while its connection closes.
+    if (!this.socket.destroyed) this.fiber = client.run(this, route, { headers, body, guest })
   }
 
   send({ bytes, headers, status, text }: DirectResponse): void {
@@ -142,9 +143,9 @@ export class PlainConnection {
     socket.on("data", this.onData).on("end", this.onEnd).on("close", this.onClose).on("error", this.onError)
   }
 
-  /** Closes the connection, unless a request is under way. */
+  /** Closes the connection, unless a request is under way, or its first one is still to come. */
   closeIfIdle(): void {
-    if (this.call === undefined && this.waitingBytes === 0) this.socket.destroy()
+    if (this.socket.bytesRead > 0 && this.call === undefined && this.waitingBytes === 0) this.socket.destroy()
   }
 
   private readonly onData = (chunk: Uint8Array): void => {

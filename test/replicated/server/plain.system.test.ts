@@ -279,21 +279,23 @@ it.each<readonly [string, DirectRoute]>([
     expect([line.heard.split(" ")[1], answers(line.heard), line.heard.includes("secret")]).toEqual(["500", 1, false])
   })))
 
-it("a node that stops closes an idle connection at once, and still answers a call that is under way", () =>
+it("a node that stops closes an idle connection at once, and still answers a first call, and one under way", () =>
   run(Effect.gen(function* () {
     const [scope, begun, goesOn] = [yield* Scope.make(), yield* Deferred.make<void>(), yield* Deferred.make<void>()]
     const held = Effect.andThen(Deferred.succeed(begun, undefined), Deferred.await(goesOn))
     const route: DirectRoute = (request) => Effect.andThen(request.body.length > 0 ? held : Effect.void, echo(request))
     const never = Effect.provideService(Timers, { after: () => () => {} })
     const url = yield* never(Scope.provide(serveDirectly(route), scope))
-    const [idle, busy] = [yield* dial(url), yield* dial(url)]
+    const [fresh, idle, busy] = [yield* dial(url), yield* dial(url), yield* dial(url)]
     idle.socket.write(call(""))
     busy.socket.write(call("wait"))
     yield* Effect.andThen(Deferred.await(begun), until(() => answers(idle.heard) === 1))
     yield* Effect.forkChild(Scope.close(scope, Exit.void))
     yield* Effect.andThen(until(idle.isOver), Deferred.succeed(goesOn, undefined))
     yield* until(() => answers(busy.heard) === 1 || busy.isOver())
-    expect(busy.heard).toContain('"body":"wait"')
+    fresh.socket.write(call(""))
+    yield* until(() => answers(fresh.heard) === 1 || fresh.isOver())
+    expect([busy.heard.includes('"body":"wait"'), answers(fresh.heard)]).toEqual([true, 1])
   })))
 
 it.each([false, true])("calls over TLS are plain too (optional: %s)", (optional) =>
