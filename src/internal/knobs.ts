@@ -88,8 +88,6 @@ export const knobs = {
   /** A step of writing to the store ends after so many changes, or with the one that brings it to this length. */
   changesPerStep: 1024,
   lengthPerStep: 2 ** 20,
-  /** A table takes seconds to move in, and calls wait for each step. So a step with time left gains only this many rows on them. */
-  movedPerStep: 256,
   /** The most rows that one scan asks of the store. */
   maxScanRows: 256,
   /** The pages in which a whole table is read while calls go on. */

@@ -70,7 +70,7 @@ export interface Options {
 }
 
 /** The options that say when a row is due. Each makes an index of its name. */
-const dueIndexes = ["due", "dueDate"] as const
+export const dueIndexes = ["due", "dueDate"] as const
 export type DueIndex = typeof dueIndexes[number]
 
 const indexOf = (name: string, keyOf: KeyOf<unknown>, isUnique: boolean): IndexDefinition => {

@@ -19,7 +19,7 @@ import type { Ownership } from "./Ownership.ts"
 import type { Frame } from "./run/Frame.ts"
 import { type Located, type MachineState, mustNotWait } from "./MachineState.ts"
 import { inPlace, type Obstacle, refusalFor } from "./Obstacle.ts"
-import { removedFromStore } from "./rows/StoredTables.ts"
+import { changedInStore } from "./rows/StoredTables.ts"
 import { CutShort, Overrun } from "./run/Runnable.ts"
 import type { ServiceInstance, ServiceResult } from "./ServiceInstance.ts"
 import type { ServiceRecord } from "./ServiceRecord.ts"
@@ -124,9 +124,9 @@ export class LeaderEvaluator extends Evaluator {
     return this.changes.reduce((sum, change) => sum + lengthOf(patchOf(change)), 0)
   }
 
-  /** About how many rows the latest run has removed from the disk. */
-  countRemovals(): number {
-    return this.changes.reduce((sum, [now, before]) => sum + removedFromStore(now.stored, before.stored), 0)
+  /** About how many rows the latest run has added to the disk, or removed. */
+  countStoredRows(): number {
+    return this.changes.reduce((sum, [now, before]) => sum + changedInStore(now.stored, before.stored), 0)
   }
 
   /** Call it after a time limit has stopped this evaluator. The cache would keep the rows that it has lent for good. */

@@ -239,6 +239,7 @@ export class Parts {
 
     const { onAnswered, onInstalled, onProgress, onRestored, onRowsReady } = this
     const rows = this.rows = options.rows && new RowKeeper({ ...core, ...options.rows, leader, onReady: onRowsReady })
+    if (rows !== undefined) core.turns.isStoring = () => rows.isStoring
     const compactor = this.compactor = prepared.compactor({ ...core, rows })
     const onNotice = (notice: Notice) =>
       this.applier.hasReplayed

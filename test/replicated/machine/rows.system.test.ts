@@ -8,6 +8,7 @@ import { noKeys, Row, Rows } from "../../../src/model/table/Rows.ts"
 import { Base, RowCache } from "../../../src/replicated/machine/rows/Base.ts"
 import * as Keys from "../../../src/replicated/machine/rows/keys.ts"
 import { OnStore, rowsOf } from "../../../src/replicated/machine/rows/OnStore.ts"
+import { Pacing } from "../../../src/replicated/machine/rows/Pacing.ts"
 import { pinning } from "../../../src/replicated/machine/rows/pinning.ts"
 import { apply, diff } from "../../../src/replicated/machine/stored/Patch.ts"
 import { digestOf } from "../../../src/replicated/machine/stored/Stored.ts"
@@ -197,17 +198,22 @@ it("the first step of a move ends with its slice, however many rows the table ha
   expect(base.size).toBe(10)
 })
 
-it("a table moves into its store in short steps, which still outrun its new rows", () => {
+it("a table that has moved also leaves its changes to later steps once its time is over", () => {
   const base = newBase()
-  let rows = over(base)
-  const stepAfter = (count: number, batches: number) => {
-    const { size } = base
-    rows = changed(rows, Array.from({ length: count }, (_, n) => [rows.size + n, n]))
-    if (rows.contents instanceof OnStore) rows.contents.write({ batches, underWay: 0 })
-    return base.size - size
-  }
-  expect([1600, 0, 500, 0].map(stepAfter)).toEqual([1024, 256, 756, 64])
-  expect([stepAfter(2000, 4), stepAfter(0, 5)]).toEqual([1024, 976])
+  const stored = numbers(base)
+  const { contents } = changed(stored, Array.from({ length: 1000 }, (_, n) => [stored.size + n, n]))
+  const progress = { batches: 5, underWay: 0 }
+  const isDone = (contents as OnStore).write({ ...progress, isOver: () => base.size === stored.size + 10 })
+  expect([isDone, base.size]).toEqual([false, stored.size + 10])
+  expect([(contents as OnStore).write(progress), base.size]).toEqual([true, stored.size + 1000])
+})
+
+it("a store without time lets fewer rows wait if they are long", () => {
+  const pacing = new Pacing(0)
+  expect(pacing.overdueOf(100)).toBeLessThanOrEqual(0)
+  pacing.took(100, 100 * 200_000, true)
+  expect(pacing.overdueOf(5)).toBeLessThanOrEqual(0)
+  expect(pacing.overdueOf(20)).toBeGreaterThan(10)
 })
 
 it.each([100, 1000, 1400])(
@@ -225,7 +231,7 @@ it.each([100, 1000, 1400])(
       taken.push(base.size - size)
     }
     expect(base.size).toBe(rows.size)
-    expect(taken[0], "a small debt is left to the slices").toBe(Math.min(perStep, 1024))
+    expect(taken[0], "a small debt is left to the slices").toBeLessThan(100)
     expect(Math.max(...taken)).toBeLessThanOrEqual(1536)
   },
 )

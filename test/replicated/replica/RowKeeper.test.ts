@@ -1,9 +1,12 @@
-import { expect } from "@effect/vitest"
+import { expect, it } from "@effect/vitest"
 import { Clock, Effect, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { vi } from "vitest"
 import { ReplicatedService, Table } from "@synod/synod"
+import type { Stored } from "../../../src/model/table/Rows.ts"
+import type { TableValue } from "../../../src/model/table/value.ts"
 import { OnStore } from "../../../src/replicated/machine/rows/OnStore.ts"
+import { tooLarge } from "../../../src/replicated/machine/rows/StoredTables.ts"
 import { StateMachine } from "../../../src/replicated/machine/StateMachine.ts"
 import { Call } from "../../../src/replicated/wire/messages.ts"
 import { MemoryEngine } from "../../../src/storage/rows/Engine.ts"
@@ -73,44 +76,53 @@ world(
 
 const Numbers = Table.schema(Schema.Int, { key: (number) => number })
 const Pile = ReplicatedService.make("Pile", {
-  rpcs: RpcGroup.make(Rpc.make("Remove", { payload: { from: Schema.Int, count: Schema.Int } })),
+  rpcs: RpcGroup.make(
+    Rpc.make("Add", { payload: { from: Schema.Int, count: Schema.Int } }),
+    Rpc.make("Remove", { payload: { from: Schema.Int, count: Schema.Int } }),
+  ),
   state: Numbers,
   initial: Table.fromIterable(Numbers, Array(5000).keys()),
   handlers: {
+    *Add(numbers, { count, from }) {
+      const added = Array.from({ length: count }, (_, at) => -1 - from - at)
+      return [added.reduce((table, number) => Table.set(table, number), numbers), undefined]
+    },
     *Remove(numbers, { count, from }) {
       return [Table.removeMany(numbers, Array.from({ length: count }, (_, at) => from + at)), undefined]
     },
   },
 })
 
-world(
-  "a write set removes only about a thousand rows from the disk, since a follower must read each",
-  (log) =>
-    Effect.gen(function* () {
-      const rows = { stores: new Stores(new MemoryEngine(Effect.void)), heapLength: 10_000 }
-      const client = yield* scriptedOn(log, { services: [Pile], rows, compactAfterLength: 1e9 })
-      const session = yield* client.open
-      yield* client.call(session, 0, "Pile.Remove", { from: 0, count: 1 })
-      yield* Effect.sleep("1 second")
-      using install = vi.spyOn(StateMachine.prototype, "install")
-      const remove = (at: number) =>
-        client.ask((id) =>
-          Call({
-            id,
-            session,
-            request: at + 1,
-            settled: 0,
-            service: "Pile",
-            procedure: "Remove",
-            payload: { from: 100 * at, count: 100 },
-          })
-        )
-      yield* Effect.forEach(Array(40).keys(), remove, { concurrency: "unbounded" })
-      const calls = install.mock.calls.map(([{ entries }]) => entries)
-      expect(calls.reduce((sum, count) => sum + count)).toBe(40)
-      expect(Math.max(...calls)).toBeLessThanOrEqual(10)
-    }),
-)
+for (const procedure of ["Add", "Remove"]) {
+  world(
+    `a write set of calls to ${procedure} changes only about a thousand rows on the disk, since each costs every node time`,
+    (log) =>
+      Effect.gen(function* () {
+        const rows = { stores: new Stores(new MemoryEngine(Effect.void)), heapLength: 10_000 }
+        const client = yield* scriptedOn(log, { services: [Pile], rows, compactAfterLength: 1e9 })
+        const session = yield* client.open
+        yield* client.call(session, 0, "Pile.Remove", { from: 0, count: 1 })
+        yield* Effect.sleep("1 second")
+        using install = vi.spyOn(StateMachine.prototype, "install")
+        const remove = (at: number) =>
+          client.ask((id) =>
+            Call({
+              id,
+              session,
+              request: at + 1,
+              settled: 0,
+              service: "Pile",
+              procedure,
+              payload: { from: 100 * at, count: 100 },
+            })
+          )
+        yield* Effect.forEach(Array(40).keys(), remove, { concurrency: "unbounded" })
+        const calls = install.mock.calls.map(([{ entries }]) => entries)
+        expect(calls.reduce((sum, count) => sum + count)).toBe(40)
+        expect(Math.max(...calls)).toBeLessThanOrEqual(10)
+      }),
+  )
+}
 
 world(
   "short rows move to the disk by their number, since each of them costs the garbage collector time",
@@ -126,6 +138,27 @@ world(
       expect(open).toHaveBeenCalled()
     }),
 )
+
+const Times = Schema.Struct({ id: Schema.Int, atMs: Schema.Finite })
+
+for (
+  const [kind, schema, maxRows] of [
+    ["no index", Table.schema(Times, { key: "id" }), 400],
+    ["an index", Table.schema(Times, { key: "id", indexes: { time: "atMs" } }), 200],
+    ["an index of tuples", Table.schema(Times, { key: "id", indexes: { time: ["atMs", "id"] } }), 100],
+    ["a due time", Table.schema(Times, { key: "id", indexes: { time: "atMs" }, due: "atMs" }), 400],
+  ] as const
+) {
+  it(`a heap with room for 400 plain rows keeps ${maxRows} with ${kind}`, () => {
+    const moves = (length: number) => {
+      const table = Table.fromIterable(schema as never, Array.from({ length }, (_, id) => ({ id, atMs: id })))
+      const { rows } = table as unknown as TableValue
+      for (const [, row] of rows.entries()) row.data = row.value as Stored
+      return tooLarge(new Map([["s", { name: "s", data: { stored: rows } }]]) as never, 400 * 512).length > 0
+    }
+    expect([moves(maxRows), moves(maxRows + 1)]).toEqual([false, true])
+  })
+}
 
 const Steps = Table.schema(Schema.Struct({ from: Schema.Int, atMs: Schema.Finite }), { key: "from", due: "atMs" })
 const Shredder = ReplicatedService.make("Shredder", {

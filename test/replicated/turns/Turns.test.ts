@@ -97,6 +97,22 @@ it("after a short try that was stopped, the next turn waits for quick work", () 
   expect(offeredMs).toBe(15)
 })
 
+it.for([[0, 5], [50, 50], [Infinity, 105]] as const)(
+  "if the store is behind for %d ms after a slow run, the next one begins after %d ms",
+  ([behindMs, beginMs]) => {
+    const timers: Array<() => void> = []
+    let [nowMs, offeredMs] = [0, NaN]
+    const after = (ms: number, task: () => void) => (timers.push(() => (nowMs += ms, task())), () => {})
+    const turns = new Turns({ nowMs: () => nowMs, after })
+    const runnable = { procedure: "Shop.Fill", actor: "large", limitMs: 5000 }
+    turns.isStoring = () => nowMs < behindMs
+    turns.ran(runnable, 30)
+    turns.awaitTurn({ runnable, offer: () => (offeredMs = nowMs, true) })
+    for (const timer of timers) timer()
+    expect(offeredMs).toBe(beginMs)
+  },
+)
+
 it("shorter runs use the pause before a long one, and do not put that off", () => {
   let [nowMs, timer] = [0, undefined as (() => void) | undefined]
   const after = (ms: number, task: () => void) => (timer = () => (nowMs += ms, task()), () => timer = undefined)

@@ -14,7 +14,7 @@ import type { IsOver } from "../run/slice.ts"
 import { apply, type Patch, whole } from "../stored/Patch.ts"
 import { digestOfRow } from "../stored/Stored.ts"
 import * as Keys from "./keys.ts"
-import { fullQuota, MoveIn } from "./MoveIn.ts"
+import { Pacing } from "./Pacing.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // The rows of a store that were used last. They keep their decoded values.
@@ -143,7 +143,7 @@ export interface Change {
 export interface Progress {
   readonly batches: number
   readonly underWay: number
-  /** Ends the move of a table into the store for this turn. It still takes enough rows to outrun the calls. */
+  /** Ends a step early. It still takes enough rows to outrun the calls. */
   readonly isOver?: IsOver
 }
 
@@ -179,8 +179,7 @@ export class Base {
   /** The version that it follows, and how many batches were installed when it began to. */
   target: { readonly contents: Contents<Row>; readonly since: number } | undefined
   private history: Array<Step> = []
-  /** Set until the store has caught up with a table that moves in. */
-  private moveIn: MoveIn | undefined
+  private readonly pacing: Pacing
   private readonly spaces = new Map<string | undefined, string>()
   /** What the last scan of each kind has yielded. */
   private readonly lastScans = new Map<string, Yield>()
@@ -192,7 +191,7 @@ export class Base {
     this.store = store
     this.cache = cache
     this.size = store.count(under(this.spaceOf(undefined)))
-    this.moveIn = this.size === 0 ? new MoveIn(movingRows) : undefined
+    this.pacing = new Pacing(movingRows)
   }
 
   get indexNames(): ReadonlyArray<string> {
@@ -266,17 +265,17 @@ export class Base {
 
   /** Takes a step with the first of these changes, of which there are about `count`. Returns whether those were all. */
   advance(pending: Iterable<Change>, count: number, { batches, isOver, underWay }: Progress): boolean {
-    const { max, min } = this.moveIn === undefined ? fullQuota() : this.moveIn.quotaOf(count)
+    const overdue = this.pacing.overdueOf(count)
     const changes: Array<Change> = []
     let [length, isDone] = [0, true]
     for (const change of pending) {
-      isDone = length < knobs.lengthPerStep && (changes.length < min || (changes.length < max && isOver?.() !== true))
+      isDone = length < knobs.lengthPerStep &&
+        (changes.length < overdue || (changes.length < knobs.changesPerStep && isOver?.() !== true))
       if (!isDone) break
       length += this.write(change)
       changes.push(change)
     }
-    if (isDone) this.moveIn = undefined
-    else this.moveIn?.took(changes.length)
+    this.pacing.took(changes.length, length, isDone)
     if (changes.length === 0) return isDone
     this.history.push({ changes, horizon: batches + underWay })
     this.step++

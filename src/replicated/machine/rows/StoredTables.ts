@@ -11,7 +11,8 @@ import * as JsonLength from "../../../model/JsonLength.ts"
 import { type RowStore, type RowStores, under } from "../../../model/RowStore.ts"
 import { partAt } from "../../../model/storable/Storable.ts"
 import { InHeap } from "../../../model/table/Contents.ts"
-import { all, Key } from "../../../model/table/Key.ts"
+import { dueIndexes } from "../../../model/table/Definition.ts"
+import { all, isTuple, Key } from "../../../model/table/Key.ts"
 import { type Row, Rows, type Stored } from "../../../model/table/Rows.ts"
 import type * as Batch from "../Batch.ts"
 import { maxInnerRows } from "../limits.ts"
@@ -115,19 +116,19 @@ export const tablesIn = (records: ReadonlyMap<string, ServiceRecord>): ReadonlyA
   records.values().flatMap(({ data, name }) => tablesWithin(data.stored).map((one) => ({ service: name, ...one })))
     .toArray()
 
-/** How many rows the tables in a store have lost between two versions of a state. */
-export const removedFromStore = (now: Stored | undefined, before: Stored | undefined): number => {
+/** How many rows the tables in a store have gained or lost between two versions of a state. */
+export const changedInStore = (now: Stored | undefined, before: Stored | undefined): number => {
   if (now === before) return 0
   if (now instanceof Rows && before instanceof Rows) {
-    return now.contents instanceof OnStore ? Math.max(0, before.size - now.size) : 0
+    return now.contents instanceof OnStore ? Math.abs(before.size - now.size) : 0
   }
-  let removed = 0
+  let count = 0
   if (isFields(now) && isFields(before)) {
     for (const name in now) {
-      removed += removedFromStore(now[name], before[name])
+      count += changedInStore(now[name], before[name])
     }
   }
-  return removed
+  return count
 }
 
 /** Encoding a huge row would stall the node. */
@@ -140,7 +141,7 @@ const lengthOfRow = (row: Row): number => {
 const lengthOf = (rows: Rows): number =>
   estimateSum(
     rows,
-    (row) => rowsWithin(row.stored) <= maxInnerRows ? Math.max(lengthOfRow(row) + overhead, minLength) : 0,
+    (row) => rowsWithin(row.stored) <= maxInnerRows ? Math.max(lengthOfRow(row) + overhead, minLengthOf(row)) : 0,
   )
 
 /** What a row takes in the heap besides its text, roughly. */
@@ -148,6 +149,15 @@ const overhead = 128
 
 /** The least that a row counts for. The garbage collector spends time on each row, however short. */
 const minLength = 512
+
+/**
+ * An entry of an index gives the collector as much work as its row, and three times that if its keys are tuples. Rows that
+ * are due do not count theirs, since they leave again, and their table would stay on the disk.
+ */
+const minLengthOf = (row: Row): number => {
+  if (dueIndexes.some((index) => row.keyIn(index) !== undefined)) return minLength
+  return Object.values(row.keys).reduce((sum: number, key) => sum + (isTuple(key) ? 3 : 1) * minLength, minLength)
+}
 
 /** The largest tables in the heap, until the others have at most this length together. Tiny ones would gain nothing. */
 export const tooLarge = (records: ReadonlyMap<string, ServiceRecord>, maxLength: number): ReadonlyArray<Placed> => {

@@ -144,9 +144,8 @@ export class Compactor {
   private prepareRows(end: Slot.Slot): boolean {
     const { machine, rows } = this.with
     if (rows === undefined) return true
-    if (!rows.isBehind) rows.moveLarge()
     this.makeDue()
-    return !rows.isBehind && (machine.tables === undefined || end > this.snapshotEnd)
+    return rows.prepareSnapshot() && (machine.tables === undefined || end > this.snapshotEnd)
   }
 
   /** Where nodes may lie, they must make their snapshots at the same slots, to vouch for each other's. */

@@ -6,7 +6,7 @@
 import { Effect, Option, type Schema } from "effect"
 import { knobs } from "../../../internal/knobs.ts"
 import { messageOf } from "../../../internal/messageOf.ts"
-import { longRest, rest } from "../../../internal/time/rest.ts"
+import { rest } from "../../../internal/time/rest.ts"
 import { ofText } from "../../../model/hash.ts"
 import type { RowStores } from "../../../model/RowStore.ts"
 import type { Slot } from "../../../model/Slot.ts"
@@ -14,6 +14,7 @@ import type { Source } from "../../../model/Text.ts"
 import type { ReplicatedLogService, Snapshot } from "../../../protocols/ReplicatedLog.ts"
 import { pinning } from "../../machine/rows/pinning.ts"
 import { importing, StoredTables, type StoreImage, tooLarge } from "../../machine/rows/StoredTables.ts"
+import { type IsOver, untimed } from "../../machine/run/slice.ts"
 import type { StateMachineImage } from "../../machine/snapshot/Image.ts"
 import type { Work } from "../../machine/snapshot/Work.ts"
 import type { Core } from "../core.ts"
@@ -30,19 +31,22 @@ interface Dependencies extends Pick<Core, "origin" | "log" | "machine" | "fork" 
 }
 
 /** A table may pass `heapLength` by about this much before it is noticed. */
-const maxLengthPerLook = 2 ** 22
+const maxLengthPerLook = 2 ** 20
+
+/** A call waits for a step at several points of its way. Versions of the table then need half as long again to follow. */
+const stepMs = 7
 
 /** The share of `heapLength` for each of the two generations of the cache. */
 const cacheShare = 1 / 16
 
 /** The store of one replica. */
 export class RowKeeper {
-  /** Whether the store lacks too much for a snapshot, which would have to hold all of that. */
-  isBehind = false
   /** It looks for large tables after write sets of this length. */
   readonly lengthPerLook: number
   /** Set if the store does not open. */
   warning: string | undefined
+  /** How many changes wait for the store, roughly. */
+  private waiting = 0
   private sinceLook = 0
   private hasPreloaded = false
   private isMovingIn = false
@@ -56,6 +60,21 @@ export class RowKeeper {
   constructor(dependencies: Dependencies) {
     this.with = dependencies
     this.lengthPerLook = Math.min(dependencies.heapLength / 4, maxLengthPerLook)
+  }
+
+  /** Whether changes wait for the store, or would have to. */
+  get isStoring(): boolean {
+    return this.isBehind || this.frozen !== undefined
+  }
+
+  private get isBehind(): boolean {
+    return this.waiting > 1
+  }
+
+  /** A snapshot has to hold all that the store lacks. So this writes the rest if that takes one step, and returns whether it has. */
+  prepareSnapshot(): boolean {
+    if (this.waiting <= knobs.changesPerStep) this.moveLarge(untimed())
+    return !this.isBehind
   }
 
   /** Does the work of starting from a snapshot. A later one must not take its checkpoint away, and earlier ones go afterwards. */
@@ -80,7 +99,7 @@ export class RowKeeper {
   }
 
   /** Begins to move the tables that have grown too large for the heap. */
-  moveLarge(): void {
+  moveLarge(isOver?: IsOver): void {
     const { fork, heapLength, machine, machine: { records } } = this.with
     this.sinceLook = 0
     if (!this.hasPreloaded) this.preloadIfNear()
@@ -95,29 +114,26 @@ export class RowKeeper {
       this.isMovingIn = true
       this.follow(tables)
     }
-    this.write()
+    this.write(isOver)
   }
 
   /** Writes what was installed. If that is much, the rest follows in slices. */
-  write(): void {
+  write(isOver: IsOver = this.beginStep()): void {
     const { budget, fork, machine, machine: { batches, records, tables }, leader } = this.with
     if (tables?.store.failure !== undefined) throw tables.store.failure
     // A digest is updated from the version of the rows that it last saw, so it must catch up before the store moves.
     machine.catchUp()
     if (tables !== undefined && tables === this.frozen) return
-    // If a slice is due anyway, one more for each write set would add up to a long stall.
-    const isOver = this.isWriteDue ? () => true : machine.surroundings.beginSlice()
     const progress = { batches, underWay: leader.held.size, isOver }
     const waiting = tables === undefined ? 0 : tables.write(records, progress, pinning(budget.room.memoryBytes))
     if (tables !== undefined) this.follow(tables)
-    this.isBehind = waiting > 1
+    this.waiting = waiting
     this.isMovingIn &&= this.isBehind
     leader.throttle(waiting > knobs.maxUnstoredChanges && !this.isMovingIn)
     if (waiting === 0) return this.reclaim()
     if (this.isWriteDue) return
     this.isWriteDue = true
-    // While it is behind, each write set brings a full step too, which outlasts a single rest as a sync does.
-    fork(Effect.map(this.isBehind ? longRest : rest, () => this.writeOn()))
+    fork(Effect.map(rest, () => this.writeOn()))
   }
 
   /** Takes the machine's image now, and returns the checkpoint that completes it. Nothing else may use the store if that fails. */
@@ -173,6 +189,11 @@ export class RowKeeper {
       this.warning = `all tables stay in memory, because the store of rows does not open: ${messageOf(error)}`
       return void fork(Effect.logWarning(this.warning))
     }
+  }
+
+  /** If a slice is due anyway, one more for each write set would add up to a long stall. */
+  private beginStep(): IsOver {
+    return this.isWriteDue ? () => true : this.with.machine.surroundings.beginSlice(stepMs)
   }
 
   private writeOn(): void {

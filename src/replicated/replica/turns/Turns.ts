@@ -68,6 +68,9 @@ const callersMs = 1000
 /** The longest that a class gives way to others. */
 const maxGivingWayMs = 50
 
+/** The pause before a slow run is up to this much longer while the store is behind. Otherwise its steps would have to grow. */
+const storingMs = 75
+
 /** If a turn has not been used after this long, the next one begins. Its holder may be waiting for the log. */
 const turnMs = 250
 
@@ -148,6 +151,8 @@ export class Turns {
   isAwaitingLog: () => boolean = () => false
   /** Whether a transaction with another id is open. If each of its calls had to wait for a slow run, it would time out. Its replica sets this. */
   hasTransactions: (except: string | undefined) => boolean = () => false
+  /** Whether installed rows wait for the store. Its replica sets this. */
+  isStoring: () => boolean = () => false
   private readonly accounts = Record.map(shares, (terms) => new Account(terms))
   private readonly lanes = new SlowLanes(this.costs, this.shortTries)
   private readonly tickets = new FairQueue<Ticket>({
@@ -443,11 +448,13 @@ export class Turns {
   private beginMs(runnable: Runnable): number {
     const { endMs, ms } = this.slow
     const activeMs = this.activeMs(this.nowMs())
-    const busyMs = this.hasTransactions(runnable.transaction) ? this.nowMs() : activeMs
+    const isStoring = this.isStoring()
+    const busyMs = isStoring || this.hasTransactions(runnable.transaction) ? this.nowMs() : activeMs
+    const pauseEndMs = this.pauseEndMs(runnable) + (isStoring ? storingMs : 0)
     const quietAtMs = Math.max(endMs, busyMs) + Num.clamp(ms / 8, quietMs)
     const settledMs = endMs + settlingMsAfter(ms)
     const restedMs = Math.min(this.triedMs + 3 * shortTryMs, Math.max(this.triedMs, activeMs) + quietMs.minimum)
-    return Math.max(this.turnEndsMs, settledMs, restedMs, Math.min(this.pauseEndMs(runnable), quietAtMs))
+    return Math.max(this.turnEndsMs, settledMs, restedMs, Math.min(pauseEndMs, quietAtMs))
   }
 
   /** When the pause before a slow run ends, even if quick work goes on. */

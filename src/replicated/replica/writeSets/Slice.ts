@@ -45,7 +45,7 @@ export interface Timed {
 
 interface Dependencies {
   readonly turns: Turns
-  readonly evaluator: Pick<LeaderEvaluator, "answerLength" | "countRemovals" | "find" | "weighChanges">
+  readonly evaluator: Pick<LeaderEvaluator, "answerLength" | "countStoredRows" | "find" | "weighChanges">
   /** Whether a recent write set was long. Otherwise light runs are not worth weighing. */
   readonly weighsAll: boolean
   readonly agendas: Agendas
@@ -55,11 +55,14 @@ interface Dependencies {
 /** A run that adds so much to the log counts as slow, however quick its handler is. */
 const slowLength = 2 ** 19
 
-/** A follower must read each row that a run removes from the disk. That costs about as much as this many characters of the log. */
-const removalLength = 512
+/**
+ * Every node must write each row that a run adds to the disk, and read each that it removes. That costs about as much as this
+ * many characters of the log.
+ */
+const storedRowLength = 512
 
-/** Followers read those rows after the batch. So a full slice of due rows gives way to others for twice the time of those reads. */
-const givingWayMsPerRemoval = 2 * slowMs * removalLength / slowLength
+/** They do that after the batch. So a full slice of due rows gives way to others for twice that time. */
+const givingWayMsPerRow = 2 * slowMs * storedRowLength / slowLength
 
 /** The slices of calls and of due rows together. */
 const wholeBatchMs = 2 * batchSliceMs
@@ -88,8 +91,8 @@ export class Slice implements Pace {
   private running: Timed | undefined
   hadSlowRun = false
   private resumed = 0
-  /** About how many rows its runs have removed from the disk. */
-  private removals = 0
+  /** About how many rows its runs have added to the disk, or removed. */
+  private storedRows = 0
   /** Whether the locks of a slow run have become free, and the names of those that have given way. */
   private hasWokenSlowRun = false
   private readonly gaveWay: Array<string> = []
@@ -267,7 +270,7 @@ export class Slice implements Pace {
     if (this.draft.requests.length > 0) turns.used("calls", calls)
     for (const kind of this.called) turns.noteCall(kind)
     if (this.rows.size > 0 || due >= batchSliceMs / 2) turns.used("due", due)
-    if (this.isFullOfRows) turns.giveWay("due", this.removals * givingWayMsPerRemoval)
+    if (this.isFullOfRows) turns.giveWay("due", this.storedRows * givingWayMsPerRow)
     agendas.settle(this.cut)
   }
 
@@ -361,9 +364,9 @@ export class Slice implements Pace {
     const { evaluator, prefetcher, weighsAll } = this.with
     if (limitMs === Infinity) return 0
     const isWeighed = spentMs < slowMs && (weighsAll || spentMs >= lightMs)
-    const removals = prefetcher === undefined ? 0 : evaluator.countRemovals()
-    this.removals += removals
-    const length = evaluator.answerLength + (isWeighed ? evaluator.weighChanges() : 0) + removals * removalLength
+    const storedRows = prefetcher === undefined ? 0 : evaluator.countStoredRows()
+    this.storedRows += storedRows
+    const length = evaluator.answerLength + (isWeighed ? evaluator.weighChanges() : 0) + storedRows * storedRowLength
     const ms = slowMs * length / slowLength
     return ms < lightMs ? 0 : Math.min(ms, slowMs, limitMs)
   }

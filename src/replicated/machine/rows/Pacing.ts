@@ -1,0 +1,42 @@
+/**
+ * Paces the steps in which a store follows a table. Calls wait for each step, so it ends with its slice of time. But until the store
+ * has caught up, each change costs more, and no snapshot shortens the log. So it must catch up even on a node that has no time to spare.
+ *
+ * @module
+ */
+import { knobs } from "../../../internal/knobs.ts"
+
+/** A store that is behind must take this many changes for each that arrives. */
+const pace = 1.5
+
+/** It may leave this many full steps to later slices. Their rows stay in the heap meanwhile. */
+const owedSteps = 2
+
+/** The progress of one table. */
+export class Pacing {
+  /** How many changes wait for the store. */
+  private backlog: number
+  /** By how many changes it is behind its pace. */
+  private debt = 0
+  /** How many changes fill a step, going by the length of the latest rows. */
+  private perStep: number = knobs.changesPerStep
+
+  /** A table that moves in from the heap begins with so many rows, which are no debt. */
+  constructor(rows: number) {
+    this.backlog = rows
+  }
+
+  /** Begins a step while so many changes wait. Returns how many it must take, even if its time is over. */
+  overdueOf(count: number): number {
+    this.debt += pace * Math.max(0, count - this.backlog)
+    this.backlog = count
+    return Math.min(this.debt - owedSteps * this.perStep, pace * knobs.changesPerStep)
+  }
+
+  /** Ends a step that has taken so many changes, with rows of this length together. */
+  took(count: number, length: number, wereAll: boolean): void {
+    this.backlog = wereAll ? 0 : this.backlog - count
+    this.debt = wereAll ? 0 : Math.max(0, this.debt - count)
+    if (count > 0) this.perStep = Math.min(knobs.changesPerStep, count * knobs.lengthPerStep / length)
+  }
+}
