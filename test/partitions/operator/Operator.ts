@@ -21,6 +21,8 @@ export interface Cure {
   readonly words: RegExp
   /** Whether the operator has given cause for that refusal. */
   readonly isDue: boolean
+  /** Whether it only waits for the command of another operator. */
+  readonly isWait?: boolean
   readonly follow: (match: RegExpExecArray) => Effect.Effect<void>
 }
 
@@ -30,6 +32,9 @@ const timeoutMs = 10_000
 export const patienceMs = 15_000
 
 const maxCuresPerEpisode = 12
+
+/** An operator who waits for another asks again about this often while that one follows a cure. */
+const waitsPerCure = 5
 
 /** Runs a command again if a node was down. */
 export const insisting = <A, R>(command: Effect.Effect<A, Error, R>): Effect.Effect<A, Error, R> =>
@@ -106,11 +111,12 @@ export class Operator {
   readonly cure = Effect.fnUntraced({ self: this }, function* (refusal: string, cures: ReadonlyArray<Cure>) {
     const { story } = this
     story.tell(`reads: ${refusal}`)
-    for (const { follow, isDue, name, words } of cures) {
+    for (const { follow, isDue, isWait, name, words } of cures) {
       const match = words.exec(refusal)
       if (match === null) continue
       if (!isDue) return yield* story.violated(`a refusal has no cause: ${refusal}`)
-      if (++this.cures > maxCuresPerEpisode) return yield* story.violated(`the cures lead in a circle: ${refusal}`)
+      this.cures += isWait === true ? 1 / waitsPerCure : 1
+      if (this.cures > maxCuresPerEpisode) return yield* story.violated(`the cures lead in a circle: ${refusal}`)
       story.reached(`a cure by ${name}`)
       return yield* follow(match)
     }

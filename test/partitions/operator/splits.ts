@@ -63,6 +63,7 @@ const curesOfRefusal = (operator: Operator, own: Split, rivals: ReadonlyArray<Sp
     name: "waiting for another split",
     words: /wait until that split has ended/,
     isDue: rivals.some(({ source }) => source === own.source),
+    isWait: true,
     follow: later,
   }, {
     name: "giving the new nodes the program of the others",
