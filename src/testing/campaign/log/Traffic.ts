@@ -102,16 +102,20 @@ export class Traffic implements Watcher {
   /** The violation, if this many nodes have sent more data than catching up explains. */
   excessOfData(nodes: number): string | undefined {
     const { data, learned } = this.#counted()
-    const awaited = Number.sumAll(this.#awaited.values())
-    if (data <= maxRepeats * (learned + awaited) + nodes * slackBytes) return undefined
+    if (data <= this.#explainedBytes() + nodes * slackBytes) return undefined
     return `after the faults had ended, the nodes sent each other ${data} bytes of data to learn ${learned}`
   }
 
   /** The violation, if this many idle nodes have sent too much within this time. */
   excessWhileIdle(nodes: number, seconds: number): string | undefined {
-    const { all, learned } = this.#counted()
-    if (all <= maxRepeats * learned + nodes * seconds * idleBytesPerSecond(nodes)) return undefined
+    const { all } = this.#counted()
+    if (all <= this.#explainedBytes() + nodes * seconds * idleBytesPerSecond(nodes)) return undefined
     return `without faults and without calls, the nodes sent each other ${all} bytes in ${seconds} seconds`
+  }
+
+  /** What the nodes may send for that which they have learned, or are still receiving. */
+  #explainedBytes(): number {
+    return maxRepeats * (this.#counted().learned + Number.sumAll(this.#awaited.values()))
   }
 
   #counted() {
