@@ -7,6 +7,7 @@
 import type { Effect } from "effect"
 import { defaultTimeLimitMs } from "../../replicated/machine/service/annotations.ts"
 import { compile } from "../../replicated/machine/service/Procedure.ts"
+import { minCheckLimitMs } from "../../replicated/replica/turns/PayloadChecks.ts"
 import type { Services } from "../../serve/services.ts"
 import type { Dice } from "../faults/Dice.ts"
 import type { RunCost } from "../simulation/Processor.ts"
@@ -37,7 +38,7 @@ export class RunCosts {
     this.#slowRuns = 0
   }
 
-  /** The costs on a node with these services. They never add up to a time limit, so no handler fails because of them. */
+  /** The costs on a node with these services. They never add up to a time limit, so no handler or check fails because of them. */
   on(services: Services): RunCost {
     const limitsMs = services.flatMap((one) => Array.from(compile(one).procedures.values(), (it) => it.timeLimitMs))
     const maxAheadMs = Math.min(defaultTimeLimitMs, ...limitsMs) / 2
@@ -48,10 +49,11 @@ export class RunCosts {
       if (lastSlowMs !== undefined && dice.isDrawn(stayingSlow)) return lastSlowMs
       return dice.isDrawn(this.#slowRuns) ? dice.spread(slowMs.min, slowMs.max) : undefined
     }
-    return (aheadMs) => {
+    return (aheadMs, limitMs, leftMs) => {
       lastSlowMs = drawSlowMs()
       const ms = lastSlowMs ?? dice.spread(quickMicros.min, quickMicros.max) / 1000
-      return Math.max(0, Math.min(ms, maxAheadMs - aheadMs))
+      const failsCheck = limitMs >= minCheckLimitMs && ms >= leftMs
+      return Math.max(0, Math.min(failsCheck ? leftMs / 2 : ms, maxAheadMs - aheadMs))
     }
   }
 }

@@ -23,9 +23,9 @@ export interface Surroundings {
 
 /**
  * Draws the time that code under a time limit has taken since it last read the clock. That is a run of a handler, as a rule.
- * `aheadMs` is the time that the node has been busy without a break.
+ * `aheadMs` is the time that the node has been busy without a break. The code has `leftMs` of its `limitMs` left.
  */
-export type RunCost = (aheadMs: number) => number
+export type RunCost = (aheadMs: number, limitMs: number, leftMs: number) => number
 
 /** The processor of the node to which a fiber belongs. */
 export const OwnProcessor: Context.Reference<Processor | undefined> = Context.Reference<Processor | undefined>(
@@ -53,6 +53,7 @@ export class Processor {
   #cancelWait = () => {}
   /** The true time at which the running code is stopped. */
   #deadlineMs = Infinity
+  #limitMs = Infinity
   #isStopped = false
   #isReleased = false
   /** Whether that stop has been thrown. */
@@ -120,15 +121,18 @@ export class Processor {
    */
   settle(): void {
     if (this.#hasThrown) throw stopped()
-    if (this.#deadlineMs < Infinity && !this.#isStopped) this.#work(this.runCost?.(this.aheadMs) ?? 0)
+    if (this.#deadlineMs === Infinity || this.#isStopped || this.runCost === undefined) return
+    this.#work(this.runCost(this.aheadMs, this.#limitMs, this.#deadlineMs - this.nowMs))
   }
 
   /** Returns the result of a function, or nothing if it has spent more than the limit. Then only the limit is spent. */
   readonly within = <A>(limitMs: number, run: () => A): Option.Option<A> => {
     const outerMs = this.#deadlineMs
+    const outerLimitMs = this.#limitMs
     const ownMs = this.nowMs + limitMs
     return underLimit({ isNear: () => this.#isStopped, isOver: () => false }, () => {
       this.#deadlineMs = Math.min(outerMs, ownMs)
+      if (ownMs < outerMs) this.#limitMs = limitMs
       try {
         const result = this.run(run)
         this.settle()
@@ -140,6 +144,7 @@ export class Processor {
         return Option.none()
       } finally {
         this.#deadlineMs = outerMs
+        this.#limitMs = outerLimitMs
       }
     })
   }

@@ -18,8 +18,11 @@ import { slowMs } from "./Costs.ts"
 import { briefMs } from "./times.ts"
 import { shortTryMs } from "./ShortTries.ts"
 
-/** A check gets this part of its procedure's time limit, and at least a second. */
-const fullLimit = { share: 1 / 5, minimumMs: 1000 }
+/** A check gets this part of its procedure's time limit. */
+const shareOfLimit = 1 / 5
+
+/** The least time that a check gets, unless it is on probation. */
+export const minCheckLimitMs = 1000
 
 /** On probation it gets a millisecond for so many characters, or twice its usual time. */
 const charactersPerMs = 1024
@@ -96,7 +99,7 @@ export class PayloadChecks {
     const size = sizeOf(length)
     const usualMs = this.usualMs.get(size)
     const shortMs = shortLimitOf(length, usualMs)
-    const fullMs = Math.max(fullLimit.minimumMs, fullLimit.share * procedure.timeLimitMs)
+    const fullMs = Math.max(minCheckLimitMs, shareOfLimit * procedure.timeLimitMs)
     const beginMs = clock()
     const isOnProbation = beginMs < this.probationEndsMs
     const finding = this.attempt(run, isOnProbation ? Math.min(shortMs, fullMs) : fullMs, shortMs)
