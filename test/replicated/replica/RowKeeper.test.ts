@@ -5,6 +5,7 @@ import { vi } from "vitest"
 import { ReplicatedService, Table } from "@synod/synod"
 import type { Stored } from "../../../src/model/table/Rows.ts"
 import type { TableValue } from "../../../src/model/table/value.ts"
+import { Base } from "../../../src/replicated/machine/rows/Base.ts"
 import { OnStore } from "../../../src/replicated/machine/rows/OnStore.ts"
 import { tooLarge } from "../../../src/replicated/machine/rows/StoredTables.ts"
 import { StateMachine } from "../../../src/replicated/machine/StateMachine.ts"
@@ -137,6 +138,33 @@ world(
       yield* Effect.sleep("1 second")
       expect(open).toHaveBeenCalled()
     }),
+)
+
+/** The virtual time that the move of 5,000 rows takes, beside so many calls. */
+const movingMs = Effect.fnUntraced(function* (log: Parameters<typeof scriptedOn>[0], calls: number) {
+  const clock = yield* Clock.Clock
+  const { advance } = Base.prototype
+  const stepsMs: Array<number> = []
+  using _ = vi.spyOn(Base.prototype, "advance").mockImplementation(function (this: Base, ...args) {
+    if (this.size < 4500) stepsMs.push(clock.currentTimeMillisUnsafe())
+    return advance.apply(this, args)
+  })
+  const rows = { stores: new Stores(new MemoryEngine(Effect.void)), heapLength: 10_000 }
+  const client = yield* scriptedOn(log, { services: [Pile], rows, compactAfterLength: 1e9 })
+  const session = yield* client.open
+  for (let n = 0; n < calls; n++) yield* Effect.delay(client.call(session, n, "Pile.Remove", { from: 0, count: 1 }), 1)
+  yield* Effect.sleep("1 second")
+  return stepsMs.at(-1)! - stepsMs[0]!
+})
+
+world(
+  "a move leaves most of the time to calls",
+  (log) => Effect.map(movingMs(log, 200), (ms) => expect(ms).toBeGreaterThan(80)),
+)
+
+world(
+  "a move hurries once the calls have ended",
+  (log) => Effect.map(movingMs(log, 1), (ms) => expect(ms).toBeLessThan(40)),
 )
 
 const Times = Schema.Struct({ id: Schema.Int, atMs: Schema.Finite })

@@ -169,6 +169,7 @@ interface Yield {
 export class Base {
   readonly id: number
   readonly store: RowStore
+  readonly pacing: Pacing
   size: number
   /** How many steps it has taken. */
   step = 0
@@ -179,7 +180,6 @@ export class Base {
   /** The version that it follows, and how many batches were installed when it began to. */
   target: { readonly contents: Contents<Row>; readonly since: number } | undefined
   private history: Array<Step> = []
-  private readonly pacing: Pacing
   private readonly spaces = new Map<string | undefined, string>()
   /** What the last scan of each kind has yielded. */
   private readonly lastScans = new Map<string, Yield>()

@@ -26,6 +26,11 @@ export class Pacing {
     this.backlog = rows
   }
 
+  /** Whether it is behind its pace. Otherwise only the rest of a move may be left, and that is in no hurry. */
+  get isLate(): boolean {
+    return this.debt > 0
+  }
+
   /** Begins a step while so many changes wait. Returns how many it must take, even if its time is over. */
   overdueOf(count: number): number {
     this.debt += pace * Math.max(0, count - this.backlog)

@@ -231,6 +231,11 @@ export class StoredTables {
     return this.places.keys().reduce((sum, { changed }) => sum + changed, 0)
   }
 
+  /** Whether the store is behind its pace for any table. */
+  get isLate(): boolean {
+    return this.places.keys().some(({ pacing }) => pacing.isLate)
+  }
+
   /** The length of the rows that were read since the last write. Those that have changed stay in the heap until the next. */
   get readLength(): number {
     return this.cache.addedLength

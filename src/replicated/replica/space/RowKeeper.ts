@@ -36,6 +36,9 @@ const maxLengthPerLook = 2 ** 20
 /** A call waits for a step at several points of its way. Versions of the table then need half as long again to follow. */
 const stepMs = 7
 
+/** The rest between two steps of a move while calls go on. All nodes move at once, so each must leave most of its time to those. */
+const movingRest = Effect.andThen(Effect.sleep(4 * stepMs), rest)
+
 /** The share of `heapLength` for each of the two generations of the cache. */
 const cacheShare = 1 / 16
 
@@ -51,6 +54,8 @@ export class RowKeeper {
   private hasPreloaded = false
   private isMovingIn = false
   private isWriteDue = false
+  /** How many batches were installed when it last began to rest. */
+  private batchesAtRest = 0
   /** The tables whose checkpoint is under way. */
   private frozen: StoredTables | undefined
   /** Each compaction waits for the checkpoint that frees the files of the last one. */
@@ -62,9 +67,9 @@ export class RowKeeper {
     this.lengthPerLook = Math.min(dependencies.heapLength / 4, maxLengthPerLook)
   }
 
-  /** Whether changes wait for the store, or would have to. */
+  /** Whether new changes wait for the store, or would have to. */
   get isStoring(): boolean {
-    return this.isBehind || this.frozen !== undefined
+    return this.with.machine.tables?.isLate === true || this.frozen !== undefined
   }
 
   private get isBehind(): boolean {
@@ -133,7 +138,9 @@ export class RowKeeper {
     if (waiting === 0) return this.reclaim()
     if (this.isWriteDue) return
     this.isWriteDue = true
-    fork(Effect.map(rest, () => this.writeOn()))
+    const isBusy = batches > this.batchesAtRest
+    this.batchesAtRest = batches
+    fork(Effect.map(isBusy && !this.isStoring ? movingRest : rest, () => this.writeOn()))
   }
 
   /** Takes the machine's image now, and returns the checkpoint that completes it. Nothing else may use the store if that fails. */
