@@ -4,7 +4,18 @@
  *
  * @module
  */
-import { Array as Arr, Effect, Formatter, Iterable, Option, Predicate, Result, Schema, SchemaAST } from "effect"
+import {
+  Array as Arr,
+  Effect,
+  Formatter,
+  identity,
+  Iterable,
+  Option,
+  Predicate,
+  Result,
+  Schema,
+  SchemaAST,
+} from "effect"
 import { checkOptions } from "../internal/options.ts"
 import type { ActorKey, ActorKeys } from "../model/ActorKey.ts"
 import * as Table from "../model/Table.ts"
@@ -105,15 +116,18 @@ export const share = (keys: ActorKeys, own: Schema.Top, what: string): Shared =>
     throw new TypeError(`${what} has the option "${refused}", which the tables of an actor lack; ${cure}`)
   }
   const wrapping = wrappingOf(keys, row, `a row of ${what}`)
+  // Only a function could see the field `actor`, so names of fields need no copy without it.
+  const rowFor = (isDeclared: boolean) => isDeclared && isStruct(row) ? identity : wrapping.unwrap
+  const keyed = rowFor(typeof options.key !== "function")
   const prefixed = ({ code, keyOf }: IndexDefinition) =>
     wrappingCode("actor", code, (stored: SharedRow) => {
-      const key = keyOf(wrapping.unwrap(stored))
+      const key = keyOf(rowFor(code.reads !== undefined)(stored))
       return key === undefined ? undefined : within(keys.partsOf(stored.actor), key)
     }, wrapping.readsOf(code))
   const all = (areUnique: boolean) =>
     Object.fromEntries(indexes.filter(({ isUnique }) => isUnique === areUnique).map((one) => [one.name, prefixed(one)]))
   const table = Table.schema(wrapping.schema, {
-    key: (stored): Key => within(keys.partsOf(stored.actor), keyOf(wrapping.unwrap(stored))),
+    key: (stored): Key => within(keys.partsOf(stored.actor), keyOf(keyed(stored))),
     indexes: all(false),
     unique: all(true),
     protected: options.protected === true,
