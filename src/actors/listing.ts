@@ -16,7 +16,7 @@ import type { State } from "./Type.ts"
 
 /** A page with the position of each actor. It reads no state, so one that the Schema refuses hides no actor. */
 export const pageOfPositions = (actors: State["actors"], query: AnyRange & Table.Paging): Table.Page<Table.Cursor> =>
-  Paging.pageOf(Iterable.map(open(actors).scan(query), ([position]) => [position, position] as const), query)
+  Paging.pageOf(Iterable.map(open(actors).scan(query), ([position]) => [position, () => position] as const), query)
 
 /**
  * A key may fit into no call. After a very long one, the cursor is the start of the next lane. That skips the

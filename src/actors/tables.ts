@@ -171,7 +171,7 @@ const rangeWithin = (parts: Parts, query: AnyRange): AnyRange => {
 }
 
 /** What a handler can ask of a table. */
-export type Readable = Pick<TableValue, "count" | "first" | "get" | "getBy" | "has" | "within">
+export type Readable = Pick<TableValue, "count" | "first" | "get" | "getBy" | "has" | "unread" | "within">
 
 /** A change of one row. */
 export interface Change {
@@ -226,7 +226,7 @@ export const ownTable = (
     page: (query) =>
       reading((table) => {
         const paging = { ...range(query), limit: query.limit, until: query.until }
-        const page = pageOf(table.within(paging), paging)
+        const page = pageOf(table.unread(paging), paging)
         return { ...page, rows: page.rows.map(ownRow) }
       }),
     set: (row) => Effect.sync(() => write(setting(row))),

@@ -200,7 +200,7 @@ export const page: {
   ): Page<Row>
 } = Function.dual(2, (self: Table<unknown>, query: AnyRange & Paging): Page<unknown> => {
   checkOptions("Table.page", query, pageForms, "none")
-  return pageOf(open(self).within(query), query)
+  return pageOf(open(self).unread(query), query)
 })
 
 // ---------------------------------------------------------------------------------------------------------------------

@@ -7,7 +7,7 @@ import { Iterable, Result } from "effect"
 import * as Table from "../../model/Table.ts"
 import { type AnyRange, type Key, positionOf } from "../../model/table/Key.ts"
 import { open } from "../../model/table/opening.ts"
-import { type Placed, TableValue } from "../../model/table/value.ts"
+import { type Placed, TableValue, type Unread } from "../../model/table/value.ts"
 import type { Readable, SharedTable } from "../tables.ts"
 import { type Deletion, type Deletions, markOf, marksOf, rowOf } from "./Deletions.ts"
 
@@ -45,18 +45,21 @@ export class NewRows implements Readable {
     return range.index === undefined ? this.marks.count(this.marksIn(range)) : Iterable.size(this.within(range))
   }
 
-  /** Marks lie in the order of their rows' keys. An index needs a pass over its range or over the new rows, whichever is shorter. */
   within(range: AnyRange): Iterable<Placed> {
+    return Iterable.map(this.unread(range), ([position, read]) => [position, read()])
+  }
+
+  /** Marks lie in the order of their rows' keys. An index needs a pass over its range or over the new rows, whichever is shorter. */
+  unread(range: AnyRange): Iterable<Unread> {
     const table = open(this.table)
     if (range.index === undefined) {
       const keys = Iterable.map(this.marks.keysWithin(this.marksIn(range)), (mark) => rowOf(mark).key)
-      return Iterable.map(keys, (key) => [[key, key], table.get(key)])
+      return Iterable.map(keys, (key) => [[key, key], () => table.get(key)])
     }
     if (table.count(range) > this.count({})) {
-      return TableValue.of(table.definition, Iterable.map(this.within({}), ([, row]) => row), "refused").within(range)
+      return TableValue.of(table.definition, Iterable.map(this.within({}), ([, row]) => row), "refused").unread(range)
     }
-    const marked = Iterable.filter(table.scan(range), ([[, key]]) => this.has(key))
-    return Iterable.map(marked, ([position, row]) => [position, table.read(position[1], row)])
+    return Iterable.filter(table.unread(range), ([[, key]]) => this.has(key))
   }
 
   /** Changes the row with a key. Old rows give way if they have that key, or one of its keys in a unique index. */

@@ -43,9 +43,9 @@ export const Page = <Row extends Schema.Constraint>(row: Row): PageSchema<Row> =
 /** A page that ends at `until` may grow to this many times its limit. */
 const maxGrowth = 4
 
-/** Takes a page from the rows of a range. */
+/** Takes a page from the rows of a range. It does not read the row after the page, which the Schema might refuse. */
 export const pageOf = <Row>(
-  placed: Iterable<readonly [Cursor, Row]>,
+  placed: Iterable<readonly [position: Cursor, read: () => Row]>,
   { index, limit, reverse, until }: AnyRange & Paging,
 ): Page<Row> => {
   if (!Number.isInteger(limit) || limit < 1) {
@@ -54,11 +54,11 @@ export const pageOf = <Row>(
   const [beyond, most] = [until && sideOf({ index, reverse, after: until }), until ? maxGrowth * limit : limit]
   const [positions, rows]: [Array<Cursor>, Array<Row>] = [[], []]
   let next: Cursor | undefined
-  for (const [position, row] of placed) {
+  for (const [position, read] of placed) {
     if (beyond?.(...position) === 0) break
     if (rows.length === most && (next = positions.at(-1))) break
     positions.push(position)
-    rows.push(row)
+    rows.push(read())
   }
   const split = rows.length >= 2 * limit ? positions[limit - 1] : undefined
   return { rows, next: Option.fromUndefinedOr(next), ...split && { split } }

@@ -46,6 +46,9 @@ export type Visit = (key: Key, now: unknown, before: unknown) => void
 /** A row, and its position in a range. */
 export type Placed = readonly [position: Cursor, row: unknown]
 
+/** The position of a row, and a function that reads it. Call that before the iteration goes on. */
+export type Unread = readonly [position: Cursor, read: () => unknown]
+
 /** Serves a table whose rows come from a replica's store, where another program may have written them. */
 export interface Source {
   /** The value of a row. Throws if the Schema refuses it. */
@@ -257,6 +260,11 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
   /** The rows of a range with their positions. Each is read when the iteration reaches it. */
   within(range: AnyRange): Iterable<Placed> {
     return Iterable.map(this.scan(range), ([position, row]) => [position, this.read(position[1], row)])
+  }
+
+  /** Like `within`, for a reader who may need only the position of a row. */
+  unread(range: AnyRange): Iterable<Unread> {
+    return Iterable.map(this.scan(range), ([position, row]) => [position, () => this.read(position[1], row)])
   }
 
   /** The rows of a range as they are stored, with their positions. */
