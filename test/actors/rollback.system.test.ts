@@ -126,7 +126,7 @@ it.effect("a row to which a step has given another key is back after its reversa
       Migration.rows(name, { table, from: Id, to: Id, convert: ({ id }) => ({ id: convert(id) }), ...more })
     const forth = step("forth", (id) => id === 1234 ? -1 : id)
     yield* deploy(version(Shop, Text, forth))
-    expect(yield* defectOf(shop.Get({ id: 1234 }))).toContain("but a row keeps its key")
+    expect(yield* defectOf(shop.Get({ id: 1234 }))).toContain("but a row keeps its key (only a Migration.state")
     yield* deploy(version(Shop, Text, forth, step("back", (id) => id, { reverses: "forth" })))
     expect(yield* shop.Get({ id: 1234 })).toBe("1")
   }).pipe(onCluster))

@@ -63,7 +63,12 @@ class Sampling {
 }
 
 /** A row is stored under another key than this program gives it. */
-class OtherKey extends NotStorable {}
+class OtherKey extends NotStorable {
+  constructor(own: Key, stored: Key) {
+    const cure = `only a Migration.state can change the "key" of a table`
+    super(`would have the key ${JSON.stringify(own)}, but a row keeps its key (${cure})`, [stored])
+  }
+}
 
 /** A function of this program does not end for a row, or that of an index throws. */
 class CodeFault extends NotStorable {}
@@ -195,7 +200,7 @@ export class TableCodec implements Codec {
       const value = loaded === stored && typeof loaded === "object" ? loaded : this.parts.validateAndFreeze(loaded)
       const own = this.definition.keyOf(value)
       if (compare(own, key) === 0) return Result.succeed({ value, stored })
-      return Result.fail(new OtherKey(`would have the key ${JSON.stringify(own)}, but a row keeps its key`, [key]))
+      return Result.fail(new OtherKey(own, key))
     }
     try {
       const stored = this.migrated(key, row, migrations, context)
