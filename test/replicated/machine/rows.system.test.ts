@@ -10,6 +10,7 @@ import * as Keys from "../../../src/replicated/machine/rows/keys.ts"
 import { OnStore, rowsOf } from "../../../src/replicated/machine/rows/OnStore.ts"
 import { Pacing } from "../../../src/replicated/machine/rows/Pacing.ts"
 import { pinning } from "../../../src/replicated/machine/rows/pinning.ts"
+import { StoredTables } from "../../../src/replicated/machine/rows/StoredTables.ts"
 import { apply, diff } from "../../../src/replicated/machine/stored/Patch.ts"
 import { digestOf } from "../../../src/replicated/machine/stored/Stored.ts"
 import { MemoryEngine } from "../../../src/storage/rows/Engine.ts"
@@ -206,6 +207,59 @@ it("a table that has moved also leaves its changes to later steps once its time 
   const isDone = (contents as OnStore).write({ ...progress, isOver: () => base.size === stored.size + 10 })
   expect([isDone, base.size]).toEqual([false, stored.size + 10])
   expect([(contents as OnStore).write(progress), base.size]).toEqual([true, stored.size + 1000])
+})
+
+it("busy rows at the lowest keys do not keep a move from the other rows", () => {
+  const base = new Base(1, new Stores(new MemoryEngine(Effect.void)).open(), new RowCache(1000), 100)
+  let rows = changed(over(base), Array.from({ length: 100 }, (_, n) => [n, n]))
+  for (let batches = 0; batches < 10; batches++) {
+    let left = 10
+    rows = changed(rows, Array.from({ length: 10 }, (_, n) => [n, 1000 + batches]))
+    ;(rows.contents as OnStore).write({ batches, underWay: 0, isOver: () => left-- <= 0 })
+  }
+  expect(base.size).toBe(100)
+  expect([rows.get(3)?.stored, rows.get(99)?.stored]).toEqual([{ n: 1009 }, { n: 99 }])
+})
+
+/** A store with a table of so many rows for each of these sizes, none of which it has written yet. */
+const storeWith = (sizes: ReadonlyArray<number>) => {
+  const tables = new StoredTables(new Stores(new MemoryEngine(Effect.void)).open(), 1000)
+  const grown = (rows: Rows, count: number) =>
+    changed(rows, Array.from({ length: count }, (_, n) => [rows.size + n, n]))
+  const all = sizes.map((size, at) => ({ name: `${at}`, data: { stored: grown(Rows.of(header), size) } }))
+  const records = new Map(all.map((record) => [record.name, record])) as never
+  for (const { data, name } of all) tables.adopt(records, { service: name, path: [], rows: data.stored })
+  const add = (at: number, count: number) => void (all[at]!.data.stored = grown(all[at]!.data.stored, count))
+  return { add, tables, records }
+}
+
+it("many tables together leave no more to later slices than one does", () => {
+  const { add, records, tables } = storeWith(Array(24).fill(0))
+  const waiting = Array.from({ length: 30 }, (_, batches) => {
+    for (let at = 0; at < 24; at++) add(at, 50)
+    return tables.write(records, { batches, underWay: 0, isOver: () => true })
+  })
+  expect(Math.max(...waiting)).toBeLessThan(2048)
+})
+
+it("a move gets its slices, although another table could use them all", () => {
+  const { add, records, tables } = storeWith([0, 500])
+  for (let batches = 0; batches < 6; batches++) {
+    let left = 100
+    expect(tables.isMoving).toBe(batches < 5)
+    add(0, 200)
+    tables.write(records, { batches, underWay: 0, isOver: () => left-- <= 0 })
+  }
+})
+
+it("a store is no longer late once the rows that it lacked are gone again", () => {
+  const base = newBase()
+  const progress = { batches: 0, underWay: 0, isOver: () => true }
+  const rows = changed(over(base), [[1, 1]])
+  ;(rows.contents as OnStore).write(progress)
+  expect(base.pacing.isLate).toBe(true)
+  ;(changed(rows, [[1, undefined]]).contents as OnStore).write(progress)
+  expect(base.pacing.isLate).toBe(false)
 })
 
 it("a store without time lets fewer rows wait if they are long", () => {

@@ -145,6 +145,8 @@ export interface Progress {
   readonly underWay: number
   /** Ends a step early. It still takes enough rows to outrun the calls. */
   readonly isOver?: IsOver
+  /** How many tables share that time. Default: 1. */
+  readonly tables?: number
 }
 
 interface Step {
@@ -179,6 +181,8 @@ export class Base {
   isDropped = false
   /** The version that it follows, and how many batches were installed when it began to. */
   target: { readonly contents: Contents<Row>; readonly since: number } | undefined
+  /** The key at which its last step has stopped, if that has left changes. */
+  stoppedAt: Key | undefined
   private history: Array<Step> = []
   private readonly spaces = new Map<string | undefined, string>()
   /** What the last scan of each kind has yielded. */
@@ -264,8 +268,8 @@ export class Base {
   }
 
   /** Takes a step with the first of these changes, of which there are about `count`. Returns whether those were all. */
-  advance(pending: Iterable<Change>, count: number, { batches, isOver, underWay }: Progress): boolean {
-    const overdue = this.pacing.overdueOf(count)
+  advance(pending: Iterable<Change>, count: number, { batches, isOver, tables, underWay }: Progress): boolean {
+    const overdue = this.pacing.overdueOf(count, tables)
     const changes: Array<Change> = []
     let [length, isDone] = [0, true]
     for (const change of pending) {
@@ -276,6 +280,7 @@ export class Base {
       changes.push(change)
     }
     this.pacing.took(changes.length, length, isDone)
+    this.stoppedAt = isDone ? undefined : changes.at(-1)?.key ?? this.stoppedAt
     if (changes.length === 0) return isDone
     this.history.push({ changes, horizon: batches + underWay })
     this.step++

@@ -51,6 +51,19 @@ function* joined(added: Iterable<Entry>, found: Iterable<Found>, span: Span): Ge
   }
 }
 
+function* changesWithin({ added, hidden }: Overlay, span: Span): Generator<Change> {
+  for (const [[key], now, old] of merged(added.rows(span), hidden.rows(span), byKey)) {
+    yield { key, row: now?.[1], before: old?.[1] }
+  }
+}
+
+/** All changes, first those after a key. If each step began at the lowest key, a few busy rows there could keep it from all others. */
+const changesAfter = (overlay: Overlay, last: Key | undefined): Iterable<Change> =>
+  last === undefined ? changesWithin(overlay, all) : Iterable.appendAll(
+    changesWithin(overlay, spanOf({ after: [last, last] })),
+    Iterable.takeWhile(changesWithin(overlay, all), ({ key }) => compare(key, last) <= 0),
+  )
+
 /** The contents of a table in a store. */
 export class OnStore implements Contents<Row> {
   readonly base: Base
@@ -178,17 +191,16 @@ export class OnStore implements Contents<Row> {
 
   /** Moves the base one step towards this version, which must be installed. Returns whether it can come no closer. */
   write(progress: Progress, isPinned: IsPinned = pinning(0)): boolean {
-    const { base, overlay: { added, hidden } } = this
+    const { base, overlay, overlay: { added, hidden } } = this
     base.follow(this, progress)
     let isWhole = true
     const changes = function* (): Generator<Change> {
-      for (const [[key], now, old] of merged(added.rows(all), hidden.rows(all), byKey)) {
-        if (now !== undefined && isPinned(now[1])) isWhole = false
-        else yield { key, row: now?.[1], before: old?.[1] }
+      for (const change of changesAfter(overlay, base.stoppedAt)) {
+        if (change.row !== undefined && isPinned(change.row)) isWhole = false
+        else yield change
       }
     }
-    const count = added.size + hidden.size
-    const isDone = count === 0 || base.advance(changes(), count, progress)
+    const isDone = base.advance(changes(), added.size + hidden.size, progress)
     if (isDone && isWhole) {
       this.last = { step: base.step, added: InHeap.empty(), hidden: InHeap.empty(), shortcuts: undefined }
     }

@@ -9,11 +9,13 @@ import { knobs } from "../../../internal/knobs.ts"
 /** A store that is behind must take this many changes for each that arrives. */
 const pace = 1.5
 
-/** It may leave this many full steps to later slices. Their rows stay in the heap meanwhile. */
+/** All tables together may leave this many full steps to later slices. Their rows stay in the heap meanwhile. */
 const owedSteps = 2
 
 /** The progress of one table. */
 export class Pacing {
+  /** Whether its table is still on its way from the heap. */
+  isMoving: boolean
   /** How many changes wait for the store. */
   private backlog: number
   /** By how many changes it is behind its pace. */
@@ -24,6 +26,7 @@ export class Pacing {
   /** A table that moves in from the heap begins with so many rows, which are no debt. */
   constructor(rows: number) {
     this.backlog = rows
+    this.isMoving = rows > 0
   }
 
   /** Whether it is behind its pace. Otherwise only the rest of a move may be left, and that is in no hurry. */
@@ -31,15 +34,16 @@ export class Pacing {
     return this.debt > 0
   }
 
-  /** Begins a step while so many changes wait. Returns how many it must take, even if its time is over. */
-  overdueOf(count: number): number {
+  /** Begins a step while so many changes wait, in a store with so many tables. Returns how many it must take, even without time. */
+  overdueOf(count: number, tables: number = 1): number {
     this.debt += pace * Math.max(0, count - this.backlog)
     this.backlog = count
-    return Math.min(this.debt - owedSteps * this.perStep, pace * knobs.changesPerStep)
+    return Math.min(this.debt - owedSteps * this.perStep / tables, pace * knobs.changesPerStep)
   }
 
   /** Ends a step that has taken so many changes, with rows of this length together. */
   took(count: number, length: number, wereAll: boolean): void {
+    if (wereAll) this.isMoving = false
     this.backlog = wereAll ? 0 : this.backlog - count
     this.debt = wereAll ? 0 : Math.max(0, this.debt - count)
     if (count > 0) this.perStep = Math.min(knobs.changesPerStep, count * knobs.lengthPerStep / length)

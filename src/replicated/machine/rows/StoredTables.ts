@@ -197,6 +197,8 @@ type Records = ReadonlyMap<string, ServiceRecord>
 /** A table of the installed state, with its contents. */
 type Installed = Placed & { readonly contents: OnStore }
 
+const movingFirst = (a: OnStore, b: OnStore): number => Number(b.base.pacing.isMoving) - Number(a.base.pacing.isMoving)
+
 const replace = (records: Records, { path, service }: Place, rows: Rows): void => {
   const record = records.get(service) ?? violated(`there is no record of service "${service}"`)
   record.data = { stored: withPart(record.data.stored, path, rows), migrations: record.data.migrations }
@@ -229,6 +231,11 @@ export class StoredTables {
   /** How many rows have changed in the store since the last image. A restart would change them all again. */
   get changed(): number {
     return this.places.keys().reduce((sum, { changed }) => sum + changed, 0)
+  }
+
+  /** Whether any table is still on its way from the heap. */
+  get isMoving(): boolean {
+    return this.places.keys().some(({ pacing }) => pacing.isMoving)
   }
 
   /** Whether the store is behind its pace for any table. */
@@ -274,8 +281,10 @@ export class StoredTables {
   write(records: Records, progress: Progress, isPinned?: IsPinned): number {
     this.cache.addedLength = 0
     let waiting = 0
-    for (const { contents } of this.installed(records)) {
-      if (!contents.write(progress, isPinned)) {
+    // A move goes first, since it may have only the slices. New changes get their steps even without time.
+    const all = this.installed(records).map(({ contents }) => contents).sort(movingFirst)
+    for (const contents of all) {
+      if (!contents.write({ ...progress, tables: all.length }, isPinned)) {
         waiting += Math.max(contents.overlay.added.size, contents.overlay.hidden.size)
       }
     }

@@ -52,7 +52,6 @@ export class RowKeeper {
   private waiting = 0
   private sinceLook = 0
   private hasPreloaded = false
-  private isMovingIn = false
   private isWriteDue = false
   /** How many batches were installed when it last began to rest. */
   private batchesAtRest = 0
@@ -76,9 +75,9 @@ export class RowKeeper {
     return this.waiting > 1
   }
 
-  /** A snapshot has to hold all that the store lacks. So this writes the rest if that takes one step, and returns whether it has. */
+  /** A snapshot has to hold all that the store lacks. So this takes a whole step unless a move has far to go, and returns whether that was all. */
   prepareSnapshot(): boolean {
-    if (this.waiting <= knobs.changesPerStep) this.moveLarge(untimed())
+    if (this.waiting <= knobs.changesPerStep || this.with.machine.tables?.isMoving !== true) this.moveLarge(untimed())
     return !this.isBehind
   }
 
@@ -116,7 +115,6 @@ export class RowKeeper {
         fork(Effect.logInfo(`${["state", ...table.path].join(".")} of service "${table.service}" moves to the disk`))
         tables.adopt(records, table)
       }
-      this.isMovingIn = true
       this.follow(tables)
     }
     this.write(isOver)
@@ -133,8 +131,7 @@ export class RowKeeper {
     const waiting = tables === undefined ? 0 : tables.write(records, progress, pinning(budget.room.memoryBytes))
     if (tables !== undefined) this.follow(tables)
     this.waiting = waiting
-    this.isMovingIn &&= this.isBehind
-    leader.throttle(waiting > knobs.maxUnstoredChanges && !this.isMovingIn)
+    leader.throttle(waiting > knobs.maxUnstoredChanges && tables?.isMoving !== true)
     if (waiting === 0) return this.reclaim()
     if (this.isWriteDue) return
     this.isWriteDue = true
