@@ -255,18 +255,40 @@ it("a move gets its slices, although another table could use them all", () => {
 it("a store is no longer late once the rows that it lacked are gone again", () => {
   const base = newBase()
   const progress = { batches: 0, underWay: 0, isOver: () => true }
-  const rows = changed(over(base), [[1, 1]])
+  const rows = changed(over(base), [[0, 0], [1, 1]])
   ;(rows.contents as OnStore).write(progress)
   expect(base.pacing.isLate).toBe(true)
   ;(changed(rows, [[1, undefined]]).contents as OnStore).write(progress)
   expect(base.pacing.isLate).toBe(false)
 })
 
+/** Adds 50 rows of 100,000 characters again and again, with one step each time, as a node does that replays its log. */
+const replayLongRows = (writeSets: number) => {
+  const base = newBase()
+  const text = "x".repeat(100_000)
+  let rows = over(base)
+  for (let batches = 0; batches < writeSets; batches++) {
+    rows = rows.draft()
+    for (let n = 0; n < 50; n++) rows.put(rows.size, new Row({ text }, {}, 1, 0), undefined)
+    ;(rows.contents as OnStore).write({ batches, underWay: 0, isOver: () => true })
+  }
+  return { base, waiting: rows.size - base.size }
+}
+
+it("long rows do not pile up in the heap if each write set changes more than a step", () => {
+  expect(replayLongRows(12).waiting).toBeLessThan(200)
+})
+
+it("a long row counts as many short ones towards the next snapshot", () => {
+  const { base } = replayLongRows(3)
+  expect(base.changed).toBeGreaterThan(40 * base.size)
+})
+
 it("a store without time lets fewer rows wait if they are long", () => {
   const pacing = new Pacing(0)
-  expect(pacing.overdueOf(100)).toBeLessThanOrEqual(0)
+  expect(pacing.overdueOf(100)).toBe(1)
   pacing.took(100, 100 * 200_000, true)
-  expect(pacing.overdueOf(5)).toBeLessThanOrEqual(0)
+  expect(pacing.overdueOf(5)).toBe(1)
   expect(pacing.overdueOf(20)).toBeGreaterThan(10)
 })
 

@@ -161,6 +161,9 @@ const firstLimit = 2
 /** A longer row costs more than a seek, so a scan does not read it ahead. */
 const longRowLength = 2 ** 14
 
+/** To replay the change of a longer row takes longer, in proportion. */
+const shortRowLength = 2048
+
 /** How many pairs a scan has yielded, and whether the last one was long. */
 interface Yield {
   count: number
@@ -175,7 +178,7 @@ export class Base {
   size: number
   /** How many steps it has taken. */
   step = 0
-  /** How many rows those have changed since the last snapshot. */
+  /** How many rows those have changed since the last snapshot. A long one counts as several. */
   changed = 0
   /** Whether its table has left the state, or its store is closed. */
   isDropped = false
@@ -270,10 +273,11 @@ export class Base {
   /** Takes a step with the first of these changes, of which there are about `count`. Returns whether those were all. */
   advance(pending: Iterable<Change>, count: number, { batches, isOver, tables, underWay }: Progress): boolean {
     const overdue = this.pacing.overdueOf(count, tables)
+    const excess = this.pacing.excessOf(tables)
     const changes: Array<Change> = []
     let [length, isDone] = [0, true]
     for (const change of pending) {
-      isDone = length < knobs.lengthPerStep &&
+      isDone = (length < knobs.lengthPerStep || changes.length < excess) &&
         (changes.length < overdue || (changes.length < knobs.changesPerStep && isOver?.() !== true))
       if (!isDone) break
       length += this.write(change)
@@ -284,7 +288,7 @@ export class Base {
     if (changes.length === 0) return isDone
     this.history.push({ changes, horizon: batches + underWay })
     this.step++
-    this.changed += changes.length
+    this.changed += Math.max(changes.length, length / shortRowLength)
     return isDone
   }
 

@@ -12,6 +12,9 @@ const pace = 1.5
 /** All tables together may leave this many full steps to later slices. Their rows stay in the heap meanwhile. */
 const owedSteps = 2
 
+/** A step ends at its length, unless they owe more than this many. A write set may change far more than its own length. */
+const maxOwedSteps = 16
+
 /** The progress of one table. */
 export class Pacing {
   /** Whether its table is still on its way from the heap. */
@@ -38,7 +41,13 @@ export class Pacing {
   overdueOf(count: number, tables: number = 1): number {
     this.debt += pace * Math.max(0, count - this.backlog)
     this.backlog = count
-    return Math.min(this.debt - owedSteps * this.perStep / tables, pace * knobs.changesPerStep)
+    // One row shows how long they are.
+    return Math.max(1, this.beyond(owedSteps / tables))
+  }
+
+  /** How many changes the step that has begun must take, however long their rows are. */
+  excessOf(tables: number = 1): number {
+    return this.beyond(maxOwedSteps / tables)
   }
 
   /** Ends a step that has taken so many changes, with rows of this length together. */
@@ -47,5 +56,9 @@ export class Pacing {
     this.backlog = wereAll ? 0 : this.backlog - count
     this.debt = wereAll ? 0 : Math.max(0, this.debt - count)
     if (count > 0) this.perStep = Math.min(knobs.changesPerStep, count * knobs.lengthPerStep / length)
+  }
+
+  private beyond(steps: number): number {
+    return Math.min(this.debt - steps * this.perStep, pace * knobs.changesPerStep)
   }
 }
