@@ -49,7 +49,7 @@ export class RunCosts {
       if (lastSlowMs !== undefined && dice.isDrawn(stayingSlow)) return lastSlowMs
       return dice.isDrawn(this.#slowRuns) ? dice.spread(slowMs.min, slowMs.max) : undefined
     }
-    return (aheadMs, limitMs, leftMs) => {
+    return (aheadMs, limitMs = Infinity, leftMs = Infinity) => {
       lastSlowMs = drawSlowMs()
       const ms = lastSlowMs ?? dice.spread(quickMicros.min, quickMicros.max) / 1000
       const failsCheck = limitMs >= minCheckLimitMs && ms >= leftMs

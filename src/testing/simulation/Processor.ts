@@ -23,9 +23,9 @@ export interface Surroundings {
 
 /**
  * Draws the time that code under a time limit has taken since it last read the clock. That is a run of a handler, as a rule.
- * `aheadMs` is the time that the node has been busy without a break. The code has `leftMs` of its `limitMs` left.
+ * `aheadMs` is the time that the node has been busy without a break. The code has `leftMs` of its `limitMs` left. Default: no limit.
  */
-export type RunCost = (aheadMs: number, limitMs: number, leftMs: number) => number
+export type RunCost = (aheadMs: number, limitMs?: number, leftMs?: number) => number
 
 /** The processor of the node to which a fiber belongs. */
 export const OwnProcessor: Context.Reference<Processor | undefined> = Context.Reference<Processor | undefined>(
