@@ -221,7 +221,7 @@ it("busy rows at the lowest keys do not keep a move from the other rows", () => 
   expect([rows.get(3)?.stored, rows.get(99)?.stored]).toEqual([{ n: 1009 }, { n: 99 }])
 })
 
-/** A store with a table of so many rows for each of these sizes, none of which it has written yet. */
+/** A store with one table for each of these sizes. It has not written their rows yet. */
 const storeWith = (sizes: ReadonlyArray<number>) => {
   const tables = new StoredTables(new Stores(new MemoryEngine(Effect.void)).open(), 1000)
   const grown = (rows: Rows, count: number) =>
@@ -286,10 +286,10 @@ it("a long row counts as many short ones towards the next snapshot", () => {
 
 it("a store without time lets fewer rows wait if they are long", () => {
   const pacing = new Pacing(0)
-  expect(pacing.overdueOf(100)).toBe(1)
+  expect(pacing.quotaOf(100).despiteTime).toBe(1)
   pacing.took(100, 100 * 200_000, true)
-  expect(pacing.overdueOf(5)).toBe(1)
-  expect(pacing.overdueOf(20)).toBeGreaterThan(10)
+  expect(pacing.quotaOf(5).despiteTime).toBe(1)
+  expect(pacing.quotaOf(20).despiteTime).toBeGreaterThan(10)
 })
 
 it.each([100, 1000, 1400])(

@@ -19,7 +19,7 @@ import { Pacing } from "./Pacing.ts"
 // ---------------------------------------------------------------------------------------------------------------------
 // The rows of a store that were used last. They keep their decoded values.
 
-/** What a row takes besides its text, roughly. */
+/** The memory that a row needs besides its text, roughly. */
 const overhead = 256
 
 /** Two generations of rows. When the newer one is full, the older one is dropped. */
@@ -161,7 +161,7 @@ const firstLimit = 2
 /** A longer row costs more than a seek, so a scan does not read it ahead. */
 const longRowLength = 2 ** 14
 
-/** To replay the change of a longer row takes longer, in proportion. */
+/** Above this length, the time to replay a change grows with the length of its row. */
 const shortRowLength = 2048
 
 /** How many pairs a scan has yielded, and whether the last one was long. */
@@ -188,7 +188,7 @@ export class Base {
   stoppedAt: Key | undefined
   private history: Array<Step> = []
   private readonly spaces = new Map<string | undefined, string>()
-  /** What the last scan of each kind has yielded. */
+  /** The yield of the last scan of each kind. */
   private readonly lastScans = new Map<string, Yield>()
   private readonly cache: RowCache
 
@@ -270,15 +270,14 @@ export class Base {
     this.history = first < 0 ? [] : this.history.slice(first)
   }
 
-  /** Takes a step with the first of these changes, of which there are about `count`. Returns whether those were all. */
+  /** Writes the first of about `count` changes as one step. Returns whether it has written them all. */
   advance(pending: Iterable<Change>, count: number, { batches, isOver, tables, underWay }: Progress): boolean {
-    const overdue = this.pacing.overdueOf(count, tables)
-    const excess = this.pacing.excessOf(tables)
+    const { despiteLength, despiteTime } = this.pacing.quotaOf(count, tables)
     const changes: Array<Change> = []
     let [length, isDone] = [0, true]
     for (const change of pending) {
-      isDone = (length < knobs.lengthPerStep || changes.length < excess) &&
-        (changes.length < overdue || (changes.length < knobs.changesPerStep && isOver?.() !== true))
+      isDone = (length < knobs.lengthPerStep || changes.length < despiteLength) &&
+        (changes.length < despiteTime || (changes.length < knobs.changesPerStep && isOver?.() !== true))
       if (!isDone) break
       length += this.write(change)
       changes.push(change)

@@ -1,6 +1,6 @@
 /**
- * Paces the steps in which a store follows a table. Calls wait for each step, so it ends with its slice of time. But until the store
- * has caught up, each change costs more, and no snapshot shortens the log. So it must catch up even on a node that has no time to spare.
+ * Paces the steps in which a store follows a table. Calls wait for each step, so a step ends when its time is up. But while the
+ * store is behind, each change costs more, and no snapshot shortens the log. So it must catch up even on a node with no time to spare.
  *
  * @module
  */
@@ -9,11 +9,19 @@ import { knobs } from "../../../internal/knobs.ts"
 /** A store that is behind must take this many changes for each that arrives. */
 const pace = 1.5
 
-/** All tables together may leave this many full steps to later slices. Their rows stay in the heap meanwhile. */
-const owedSteps = 2
+/**
+ * How many full steps all tables together may owe before a step ignores its limit of time, and its limit of length. The rows that
+ * they owe stay in the heap, and a short write set can change many long rows.
+ */
+const maxOwedSteps = { time: 2, length: 16 }
 
-/** A step ends at its length, unless they owe more than this many. A write set may change far more than its own length. */
-const maxOwedSteps = 16
+/** How many changes a step must take. */
+export interface Quota {
+  /** Even if its time is up. */
+  readonly despiteTime: number
+  /** Even if it has reached its full length. */
+  readonly despiteLength: number
+}
 
 /** The progress of one table. */
 export class Pacing {
@@ -37,17 +45,15 @@ export class Pacing {
     return this.debt > 0
   }
 
-  /** Begins a step while so many changes wait, in a store with so many tables. Returns how many it must take, even without time. */
-  overdueOf(count: number, tables: number = 1): number {
+  /** Begins a step. `count` changes are waiting, and `tables` tables share the store. */
+  quotaOf(count: number, tables: number = 1): Quota {
     this.debt += pace * Math.max(0, count - this.backlog)
     this.backlog = count
-    // One row shows how long they are.
-    return Math.max(1, this.beyond(owedSteps / tables))
-  }
-
-  /** How many changes the step that has begun must take, however long their rows are. */
-  excessOf(tables: number = 1): number {
-    return this.beyond(maxOwedSteps / tables)
+    return {
+      // Every step takes at least one row, to learn how long the rows are.
+      despiteTime: Math.max(1, this.debtBeyond(maxOwedSteps.time / tables)),
+      despiteLength: this.debtBeyond(maxOwedSteps.length / tables),
+    }
   }
 
   /** Ends a step that has taken so many changes, with rows of this length together. */
@@ -58,7 +64,7 @@ export class Pacing {
     if (count > 0) this.perStep = Math.min(knobs.changesPerStep, count * knobs.lengthPerStep / length)
   }
 
-  private beyond(steps: number): number {
+  private debtBeyond(steps: number): number {
     return Math.min(this.debt - steps * this.perStep, pace * knobs.changesPerStep)
   }
 }

@@ -33,7 +33,7 @@ interface Dependencies extends Pick<Core, "origin" | "log" | "machine" | "fork" 
 /** A table may pass `heapLength` by about this much before it is noticed. */
 const maxLengthPerLook = 2 ** 20
 
-/** A call waits for a step at several points of its way. Versions of the table then need half as long again to follow. */
+/** The time limit of a step. It is short, because one call may have to wait for several steps. */
 const stepMs = 7
 
 /** The rest between two steps of a move while calls go on. All nodes move at once, so each must leave most of its time to those. */
@@ -75,7 +75,10 @@ export class RowKeeper {
     return this.waiting > 1
   }
 
-  /** A snapshot has to hold all that the store lacks. So this takes a whole step unless a move has far to go, and returns whether that was all. */
+  /**
+   * Returns whether the store is ready for a snapshot, which must hold every row that the store lacks. First it takes a step
+   * without a time limit, unless a move is far from done.
+   */
   prepareSnapshot(): boolean {
     if (this.waiting <= knobs.changesPerStep || this.with.machine.tables?.isMoving !== true) this.moveLarge(untimed())
     return !this.isBehind
