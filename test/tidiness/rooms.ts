@@ -104,6 +104,8 @@ export const rooms: ReadonlyArray<Room> = [
   room("replicated/client", ["replicated/machine", "replicated/wire", ...contracts, "modules of Node"]),
   room("replicated/server", ["replicated/replica", "replicated/wire", ...contracts]),
   room("replicated", wings),
+  // Only types come from the wire. A test bundles the entry, and finds neither Effect nor a node's code in it.
+  room("client", ["replicated/wire"]),
   room("atom", ["replicated/client", "model"]),
   room("partitions", ["replicated", ...wings, ...protocols, "encodings", "closures"]),
   room("services", [...services, ...protocols, "encodings"]),
