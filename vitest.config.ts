@@ -1,4 +1,5 @@
 import { availableParallelism } from "node:os"
+import process from "node:process"
 import { defineConfig, type TestProjectConfiguration } from "vitest/config"
 import { BaseSequencer, type TestSpecification } from "vitest/node"
 import { nodeVariables } from "./src/internal/program.ts"
@@ -47,6 +48,14 @@ const hangMsOf = (mode: string): number => mode === "system" ? 600_000 : 180_000
  */
 const ofNodes = { DENO_V8_FLAGS: nodeVariables({}).DENO_V8_FLAGS.replace(/--max-semi-space-size=\d+,/, "") }
 
+/**
+ * Simulations and searches make much garbage, and take a seventh less processor time with a large young heap. On Node, the
+ * processes that a test starts would get these flags too.
+ */
+const largeYoungHeap = process.versions.deno === undefined
+  ? []
+  : ["--min-semi-space-size=64", "--max-semi-space-size=128"]
+
 export default defineConfig(({ mode }) => ({
   test: {
     ...{ system: { include: [system], isolate: false }, kubernetes: { include: [kubernetes] } }[mode] ??
@@ -55,6 +64,7 @@ export default defineConfig(({ mode }) => ({
     env: { DENO_LOG: "error", ...mode === "system" && ofNodes },
     // `threads` is flaky under Deno; `forks` is not.
     pool: "forks",
+    execArgv: largeYoungHeap,
     // One more than there are cores, since tests of real processes spend much of their time waiting.
     maxWorkers: availableParallelism() + 1,
     sequence: { sequencer: LongestFirst },
