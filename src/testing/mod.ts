@@ -18,10 +18,11 @@
  */
 
 // Actors without a cluster
-export { type EnqueuedJob, type SentMessage, TestActor, type TestActorService } from "./TestActor.ts"
+export { type EnqueuedJob, type SentMessage, TestActor, type TestActorService } from "./actor/mod.ts"
 
 // Clusters in this process
 export { TestCluster, type TestClusterOptions, type TestClusterService, type TestNode } from "./cluster/TestCluster.ts"
+export type { TestJob, TestWorkers } from "./cluster/jobs.ts"
 export { Cluster, Nemesis, Simulation } from "./simulation/mod.ts"
 export { NodeDown } from "./simulation/Cluster.ts"
 export { busyFor } from "./simulation/Processor.ts"

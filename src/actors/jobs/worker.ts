@@ -10,7 +10,7 @@ import { directory } from "../../replicated/client/partitions/each.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import * as Exact from "../../replicated/machine/service/Exact.ts"
 import * as SchemaCodec from "../../runtime/SchemaCodec.ts"
-import { Isolation, TakesJobs } from "../../services/workers.ts"
+import { Isolation, TakesJobs, workers } from "../../services/workers.ts"
 import { faultInPayload } from "../unreadable.ts"
 import { Claimer } from "./Claimer.ts"
 import { type Feeds, openFeeds, until } from "./Feed.ts"
@@ -86,6 +86,14 @@ export const workApart: (work: Work) => Effect.Effect<never, never, ReplicatedCl
     }
   },
 )
+
+/** The singleton of a worker that takes the same jobs, but runs something else for each attempt. */
+export const workerRunning = (work: Work, run: Work["run"]): Worker["run"] => {
+  const replaced = { ...work, run }
+  const worker: Worker["run"] = ({ node }) => workAtNode(replaced, node)
+  workers.add(worker)
+  return worker
+}
 
 /** Makes the worker of a job. */
 export const makeWorker = (definition: Definition): Worker => {

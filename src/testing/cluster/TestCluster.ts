@@ -5,6 +5,7 @@
  */
 import { Clock, Context, Effect, Layer, Random, References, Schedule, Scheduler, type Scope } from "effect"
 import { WebCrypto } from "effect/crypto/WebCrypto"
+import type { JobTypes } from "../../actors/types.ts"
 import { type Forms, problemWithOptions } from "../../internal/options.ts"
 import { Entropy } from "../../model/Entropy.ts"
 import { NodeId } from "../../model/NodeId.ts"
@@ -30,6 +31,7 @@ import { Events } from "../simulation/Events.ts"
 import type { Cluster } from "../simulation/mod.ts"
 import { forFree } from "../simulation/Processor.ts"
 import { startFreeRun } from "../simulation/Run.ts"
+import { jobsIn, problemWithWorkers, type TestJob, type TestWorkers, withWorkers } from "./jobs.ts"
 import * as SimulatedKeys from "./keys.ts"
 import * as Site from "./Site.ts"
 
@@ -183,11 +185,13 @@ export interface TestClusterOptions
   readonly seed?: number | string
   /** Whether time limits apply to the time that handlers take with `busyFor`, as on a real node. Default: false. */
   readonly timeLimits?: boolean
+  /** Who runs jobs: their own workers, nobody, or stand-ins from `Job.standIn`. A job without one waits. Default: "real". */
+  readonly workers?: TestWorkers
   /** How many partitions share the actors. `other("partition-1")` and so on give their nodes. Default: 1. */
   readonly partitions?: number
   /**
    * Further clusters by their names, for transactions over several. All clusters list each other in their settings. The
-   * first one is named "synod". Default: none.
+   * first one is named "synod". Default: none. Each has the `workers` of the first, unless it names its own.
    */
   readonly others?: { readonly [name: string]: Omit<TestClusterOptions, "others" | "seed"> }
 }
@@ -225,6 +229,10 @@ export interface TestClusterService {
   readonly fetch: (node: TestNode, path: string, init?: RequestInit) => Effect.Effect<Response, Cluster.NodeDown>
   /** See `TestCluster.split`. */
   readonly split?: Effect.Effect<void, Error>
+  /** See `TestCluster.jobs`. */
+  readonly jobs?: <Payload, Success, Failure>(
+    job: JobTypes<string, Payload, Success, Failure>,
+  ) => Effect.Effect<ReadonlyArray<TestJob<Payload, Success, Failure>>>
   /** The nodes and the client of another cluster, as in `Effect.provide(Bank.client, cluster.other("tokyo"))`. */
   readonly other: (name: string) => Context.Context<TestCluster | ReplicatedClient>
 }
@@ -240,6 +248,9 @@ const firstName = "synod"
 const quiet = Context.make(References.MinimumLogLevel, "Warn")
 
 const refused = (problem: string) => new Server.ServerFailed({ cause: new Error(problem) })
+
+const takenByWorkers =
+  'the real workers of the test cluster take its jobs; give TestCluster.layer the option workers: "none"'
 
 /** The groups of a partition, and the other nodes as one more. */
 const sidesOf = (names: Names, groups: ReadonlyArray<Names>): ReadonlyArray<Names> => {
@@ -285,13 +296,14 @@ const startCluster = Effect.fnUntraced(function* (
   { other, split }: Deployment,
   partition = 0,
 ) {
-  const { protocol = defaultName, ...options } = given
+  const { protocol = defaultName, services = [], workers = "real", ...options } = given
   const claims = options.protocols?.find(({ name }) => name === protocol) ?? {}
   const isByzantine = toleratesByzantine(claims)
   const names: Names = isByzantine ? ["a", "b", "c", "d"] : ["a", "b", "c"]
   const nodes = names.map((name) => NodeId.make(name))
   let failure: Server.ServerFailed | undefined
-  const deployed = new Map<NodeId, Pick<OneCluster, "services">>()
+  const deployed = new Map<NodeId, Services>()
+  const latest = () => [...deployed.values()].at(-1) ?? services
   const agreement = new Agreement()
   // Its reference machine runs the first version of the services.
   const referencesNow = () =>
@@ -305,7 +317,13 @@ const startCluster = Effect.fnUntraced(function* (
   const site = yield* Site.make({
     nodes,
     hostOf,
-    programOf: (node) => ({ ...options, ...deployed.get(node), node, settings, references: referencesNow() }),
+    programOf: (node) => ({
+      ...options,
+      services: withWorkers(deployed.get(node) ?? services, workers),
+      node,
+      settings,
+      references: referencesNow(),
+    }),
     elsewhere: (address) => links.reach(cluster, address),
     onFailure: (_, { error, hadStarted }) => Effect.sync(() => void (hadStarted && (failure ??= error))),
   })
@@ -328,7 +346,7 @@ const startCluster = Effect.fnUntraced(function* (
     deploy: Effect.fnUntraced(function* (services: Services, chosen: Names = names) {
       const targets = new Set(chosen.map((name) => NodeId.make(name)))
       yield* Effect.forEach(targets, site.crash)
-      for (const node of targets) deployed.set(node, { services })
+      for (const node of targets) deployed.set(node, services)
       yield* Effect.forEach(targets, restart, { concurrency: "unbounded" })
     }),
     partition: (...groups) =>
@@ -337,7 +355,11 @@ const startCluster = Effect.fnUntraced(function* (
     heal: Effect.map(site.heal, () => links.heal(cluster)),
     fetch: (node, path, init) =>
       site.on(NodeId.make(node))(Effect.suspend(() => answer(new Request(new URL(path, `http://${node}`), init)))),
-    split: Effect.suspend(() => split(cluster, { ...given, ...[...deployed.values()].at(-1) })),
+    split: Effect.suspend(() => split(cluster, { ...given, services: latest() })),
+    jobs: (job) =>
+      workers === "real"
+        ? Effect.die(new Error(takenByWorkers))
+        : Effect.suspend(() => Effect.provideService(jobsIn(latest(), job), ReplicatedClient, client)),
     other,
   }))
 })
@@ -382,6 +404,7 @@ const startAll = Effect.fnUntraced(
 const ofEach: Forms<OneCluster> = {
   protocol: "string",
   timeLimits: "boolean",
+  workers: "any",
   services: "array",
   protocols: "array",
   singletons: "any",
@@ -395,6 +418,17 @@ const problemWithOther = ([name, options]: readonly [string, OneCluster]): strin
   return problemWithOptions(`the test cluster "${name}"`, options, ofEach, "all")
 }
 
+const problemWithAllWorkers = (clusters: ReadonlyArray<OneCluster>): string | undefined => {
+  const all = clusters.flatMap(({ services = [] }) => services)
+  return clusters.map(({ workers = "real" }) => problemWithWorkers(workers, all)).find((problem) =>
+    problem !== undefined
+  )
+}
+
+/** Real workers are the default, so a test that avoids them in one cluster would still run them in the others. */
+const inheriting = ({ workers = "real" }: OneCluster, other: OneCluster): OneCluster =>
+  workers === "real" ? other : { ...other, workers: other.workers ?? workers }
+
 const make = Effect.fnUntraced(function* (given: TestClusterOptions) {
   const { others = {}, partitions = 1, seed, ...first } = given
   const problem = problemWithOptions(
@@ -403,12 +437,13 @@ const make = Effect.fnUntraced(function* (given: TestClusterOptions) {
     { ...ofEach, seed: "any", others: "object", partitions: "number" },
     "all",
   ) ??
-    Object.entries(others).map(problemWithOther).find((problem) => problem !== undefined)
+    Object.entries(others).map(problemWithOther).find((problem) => problem !== undefined) ??
+    problemWithAllWorkers([first, ...Object.values(others)])
   if (problem !== undefined) return yield* refused(problem)
   if (!Number.isInteger(partitions) || partitions < 1 || partitions > buckets) {
     return yield* refused(`"partitions" is ${partitions}; use a whole number from 1 to ${buckets}`)
   }
-  const all = startAll(first, Object.entries(others), partitions)
+  const all = startAll(first, Object.entries(others).map(([name, one]) => [name, inheriting(first, one)]), partitions)
   if ((yield* Events) !== undefined) {
     return yield* seed === undefined ? all : refused(`inside Simulation.run, pass "seed" to the simulation`)
   }
@@ -427,6 +462,17 @@ export class TestCluster
   static readonly split: Effect.Effect<void, Error, TestCluster> = Effect.suspend(() =>
     TestCluster.use(({ split }) => split ?? refused("only a cluster of TestCluster.layer can split"))
   )
+
+  /**
+   * The jobs of one name that have not ended, in all partitions, the oldest first. The test ends each when it likes. This needs
+   * the option `workers`.
+   */
+  static readonly jobs = <Payload, Success, Failure>(
+    job: JobTypes<string, Payload, Success, Failure>,
+  ): Effect.Effect<ReadonlyArray<TestJob<Payload, Success, Failure>>, never, TestCluster> =>
+    TestCluster.use(({ jobs }) =>
+      jobs?.(job) ?? Effect.die(new Error("only a cluster of TestCluster.layer lists jobs"))
+    )
 
   /**
    * Starts the nodes, and provides a client that follows their restarts. If a node fails by itself, or the replicas have

@@ -8,41 +8,32 @@ import { Clock, Context, Effect, Layer, Result, Schema, Stream } from "effect"
 import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import { TestClock } from "effect/testing"
-import { Current } from "../actors/Current.ts"
-import type { JobFailed } from "../actors/JobFailed.ts"
-import * as Outbox from "../actors/Outbox.ts"
-import type { State } from "../actors/Type.ts"
-import type { Actor, JobTypes } from "../actors/types.ts"
-import { messageOf } from "../internal/messageOf.ts"
-import { checkOptions } from "../internal/options.ts"
-import * as Table from "../model/Table.ts"
-import type { Procedure } from "../replicated/client/calls.ts"
-import { refused, type Unavailable } from "../replicated/client/errors.ts"
-import { ReplicatedClient } from "../replicated/client/ReplicatedClient.ts"
-import type { ReplicatedClientService } from "../replicated/client/ReplicatedClientService.ts"
-import { keysOfService, propsOf } from "../replicated/machine/service/annotations.ts"
-import { latest } from "../replicated/machine/log/ClusterVersion.ts"
-import { LeaderEvaluator } from "../replicated/machine/LeaderEvaluator.ts"
-import { compile } from "../replicated/machine/service/Procedure.ts"
-import { StateMachine } from "../replicated/machine/StateMachine.ts"
-import * as ReplicatedService from "../replicated/ReplicatedService.ts"
-import type * as Wire from "../replicated/wire/messages.ts"
-import { service as transactions } from "../replicated/wire/transactions.ts"
-import * as SchemaCodec from "../runtime/SchemaCodec.ts"
-import type { Services } from "../serve/services.ts"
+import { Current } from "../../actors/Current.ts"
+import * as Outbox from "../../actors/Outbox.ts"
+import type { State } from "../../actors/Type.ts"
+import type { Actor, JobTypes } from "../../actors/types.ts"
+import { messageOf } from "../../internal/messageOf.ts"
+import { checkOptions } from "../../internal/options.ts"
+import * as Table from "../../model/Table.ts"
+import type { Procedure } from "../../replicated/client/calls.ts"
+import { refused, type Unavailable } from "../../replicated/client/errors.ts"
+import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
+import type { ReplicatedClientService } from "../../replicated/client/ReplicatedClientService.ts"
+import { keysOfService, propsOf } from "../../replicated/machine/service/annotations.ts"
+import { latest } from "../../replicated/machine/log/ClusterVersion.ts"
+import { LeaderEvaluator } from "../../replicated/machine/LeaderEvaluator.ts"
+import { compile } from "../../replicated/machine/service/Procedure.ts"
+import { StateMachine } from "../../replicated/machine/StateMachine.ts"
+import * as ReplicatedService from "../../replicated/ReplicatedService.ts"
+import type * as Wire from "../../replicated/wire/messages.ts"
+import { service as transactions } from "../../replicated/wire/transactions.ts"
+import type { Services } from "../../serve/services.ts"
+import { checkIsNext, enqueued, type EnqueuedJob, type Finish } from "./EnqueuedJob.ts"
 
 /** A message that has gone to the actor with this key. */
 export type SentMessage<Key, Rpcs extends Rpc.Any> = Rpcs extends Rpc.Any
   ? { readonly key: Key; readonly procedure: Rpcs["_tag"]; readonly payload: Rpc.Payload<Rpcs> }
   : never
-
-/** A job that waits for the test to end it. */
-export interface EnqueuedJob<Payload, Success, Error = never> {
-  readonly payload: Payload
-  readonly succeed: (value: Success) => Effect.Effect<void>
-  /** Ends it with an error that it declares, or with `JobFailed`. */
-  readonly fail: (error: Error | JobFailed) => Effect.Effect<void>
-}
 
 /** What a test sees of its actors, besides their answers. */
 export interface TestActorService {
@@ -202,30 +193,11 @@ const clientOf = (machine: Machine): ReplicatedClientService => {
   }
 }
 
-const enqueued = <Payload, Success, Failure>(
-  machine: Machine,
-  { name, payload, result: results }: JobTypes<string, Payload, Success, Failure>,
-  job: Outbox.Job,
-): EnqueuedJob<Payload, Success, Failure> => {
-  const end = (ended: Result.Result<Success, Failure | JobFailed>) =>
-    step(machine, (context) => {
-      const first = machine.findJobs().find(({ actor, lane, service }) =>
-        actor === job.actor && lane === job.lane && service === job.service
-      )
-      if (first?.id !== job.id) {
-        throw new Error(`this job "${name}" has ended, or waits for another; end each once, in order`)
-      }
-      const result = JSON.stringify(SchemaCodec.make(results).encode(ended))
-      const error = Result.isFailure(ended) ? messageOf(ended.failure) : null
-      const payload = { entry: Outbox.keyOf(job), id: job.id, result, error }
-      machine.perform({ service: job.service, procedure: "_finish", payload }, context)
-    })
-  return {
-    payload: Effect.runSync(SchemaCodec.make(payload).decode(JSON.parse(job.payload))),
-    succeed: (value) => end(Result.succeed(value)),
-    fail: (error) => end(Result.fail(error)),
-  }
-}
+const finishing = (machine: Machine, job: Outbox.Job) => (request: Finish) =>
+  step(machine, (context) => {
+    checkIsNext(job, machine.findJobs())
+    machine.perform({ service: job.service, procedure: "_finish", payload: { ...request } }, context)
+  })
 
 const serviceOf = (machine: Machine): TestActorService => ({
   sent: <Key, Rpcs extends Rpc.Any>({ name }: Actor<string, Key, Rpcs>) =>
@@ -239,7 +211,9 @@ const serviceOf = (machine: Machine): TestActorService => ({
     step(
       machine,
       () =>
-        machine.findJobs().filter(({ procedure }) => procedure === job.name).map((one) => enqueued(machine, job, one)),
+        machine.findJobs().filter(({ procedure }) => procedure === job.name).map((one) =>
+          enqueued(job, one, JSON.parse(one.payload), finishing(machine, one))
+        ),
     ),
   failures: failuresOf(machine),
 })

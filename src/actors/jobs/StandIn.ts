@@ -1,0 +1,48 @@
+/**
+ * What a test or a search runs in place of a job's own `run`.
+ *
+ * @module
+ */
+import { type Effect, Predicate, type Scope } from "effect"
+import type { ReplicatedClient } from "../../replicated/mod.ts"
+import type { JobTypes } from "../types.ts"
+import type { Attempt } from "./Work.ts"
+
+/** Takes the place of a job's `run` in a test. Make one with `Job.standIn`. */
+export interface StandIn {
+  readonly _tag: "StandIn"
+  readonly job: JobTypes<string, unknown, unknown, unknown>
+  /** One attempt. It gets only payloads of that job. */
+  readonly run: (payload: unknown, attempt: Attempt) => Effect.Effect<unknown, unknown, ReplicatedClient | Scope.Scope>
+}
+
+/**
+ * Makes a stand-in for a job. It gets the same arguments as the job's `run`, and its errors count in the same way: a declared
+ * one is the job's result, and any other one fails the attempt.
+ */
+export const standIn = <Payload, Success, Error>(
+  job: JobTypes<string, Payload, Success, Error>,
+  run: (
+    payload: NoInfer<Payload>,
+    attempt: Attempt,
+  ) => Effect.Effect<NoInfer<Success>, unknown, ReplicatedClient | Scope.Scope>,
+): StandIn => {
+  if (!Predicate.isTagged(job, "Job") || !Predicate.isFunction(run)) {
+    throw new TypeError("Job.standIn takes a job and a function, as in Job.standIn(Mail, () => Effect.void)")
+  }
+  // Only the payloads of this job reach it.
+  return { _tag: "StandIn", job, run: run as StandIn["run"] }
+}
+
+/** Why a list of stand-ins does not fit the jobs with these names; `undefined` if it does. */
+export const problemWithStandIns = (
+  standIns: ReadonlyArray<StandIn>,
+  jobs: ReadonlySet<string>,
+): string | undefined => {
+  if (!standIns.every(Predicate.isTagged("StandIn"))) return "make each stand-in with Job.standIn"
+  const names = standIns.map(({ job }) => job.name)
+  const repeated = names.find((name, index) => names.indexOf(name) !== index)
+  if (repeated !== undefined) return `the job "${repeated}" has two stand-ins; remove one`
+  const stray = names.find((name) => !jobs.has(name))
+  return stray && `no actor uses the job "${stray}"; remove its stand-in, or add its actor to the services`
+}
