@@ -53,6 +53,15 @@ it("the entry for tests loads no histogram, which only live comparisons need", (
   expect(loadedBy("src/testing/mod.ts")(/histogram/)).toEqual([])
 })
 
+it("the entry for one actor adds only a state machine to the root entry", () => {
+  const ofRoot = new Set(loadedBy("src/mod.ts")(/./))
+  const added = loadedBy("src/testing/actor/mod.ts")(/./).filter((path) => !ofRoot.has(path))
+  expect(added.filter((path) => /^src\/(?!testing\/actor|replicated\/machine|internal|model|role)/.test(path))).toEqual(
+    [],
+  )
+  expect(added.length).toBeLessThan(100)
+})
+
 it("synod kv loads no server and no test tool", () => {
   const loaded = loadedBy("src/cli/main.ts", "src/cli/command.ts", "src/cli/kv.ts")
   expect([...loaded(server), ...loaded(/^src\/testing\//)]).toEqual([])

@@ -89,7 +89,8 @@ export const workApart: (work: Work) => Effect.Effect<never, never, ReplicatedCl
 
 /** The singleton of a worker that takes the same jobs, but runs something else for each attempt. */
 export const workerRunning = (work: Work, run: Work["run"]): Worker["run"] => {
-  const replaced = { ...work, run }
+  // The job of a workflow is known by its identity.
+  const replaced = run === work.run ? work : { ...work, run }
   const worker: Worker["run"] = ({ node }) => workAtNode(replaced, node)
   workers.add(worker)
   return worker

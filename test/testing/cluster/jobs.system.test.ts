@@ -87,6 +87,15 @@ it.effect("a stand-in decides when and how an attempt ends, also after a deploy,
   }).pipe(Effect.provide(TestCluster.layer({ services, workers: [standIn] })))
 })
 
+it.effect("a stand-in without a function asks for the real worker of that one job", () => {
+  const { Mail, real, services } = program()
+  return Effect.gen(function* () {
+    yield* (yield* Till.client)("ann").Pay({ cents: 5 })
+    expect(yield* resultsOf("ann")).toEqual([])
+    expect(real).toEqual(["mail"])
+  }).pipe(Effect.provide(TestCluster.layer({ services, workers: [Job.standIn(Mail)] })))
+})
+
 it.effect("a further cluster of the test runs no real workers either", () => {
   const { real, services } = program()
   return Effect.gen(function* () {
