@@ -37,6 +37,7 @@ export * as Table from "./model/Table.ts"
 export type { TaggedErrorClass } from "./internal/TaggedError.ts"
 export { Internal, NeedsToken, NonTransactional, TimeLimit } from "./replicated/machine/service/annotations.ts"
 export { callerId } from "./replicated/machine/callers/callerId.ts"
+export { cannotDecide, validUntil } from "./replicated/machine/service/admitting.ts"
 export * as Migration from "./replicated/machine/deploy/Migration.ts"
 export { ReadOnly } from "./replicated/machine/service/annotations.ts"
 
@@ -53,6 +54,7 @@ export type {
   WatchOptions,
 } from "./replicated/client/TypedClient.ts"
 export * as Live from "./replicated/client/live/Live.ts"
+export * as SignIn from "./replicated/client/SignIn.ts"
 export type { Position, Topics } from "./replicated/wire/watches.ts"
 export {
   type CallError,

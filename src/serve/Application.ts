@@ -116,7 +116,7 @@ export interface DeferredClient {
 const delegatingTo = (
   client: Effect.Effect<ReplicatedClientService>,
   made: () => ReplicatedClientService | undefined,
-): Required<Omit<ReplicatedClientService, "partitions">> & ReplicatedClientService => {
+): Required<Omit<ReplicatedClientService, "partitions" | "signIn">> & ReplicatedClientService => {
   const queries = Effect.provideServiceEffect(liveQueries, ReplicatedClient, client)
   return {
     call: (procedure) => Effect.flatMap(client, ({ call }) => call(procedure)),

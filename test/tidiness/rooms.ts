@@ -101,11 +101,13 @@ export const rooms: ReadonlyArray<Room> = [
     "log formats",
     "strays",
   ]),
-  room("replicated/client", ["replicated/machine", "replicated/wire", ...contracts, "modules of Node"]),
+  // Both clients renew tokens in one way.
+  room("tokens", ["replicated/wire"], { files: /^src\/client\/(Tokens|TokenConnection|claims)\.ts$/ }),
+  room("replicated/client", ["tokens", "replicated/machine", "replicated/wire", ...contracts, "modules of Node"]),
   room("replicated/server", ["replicated/replica", "replicated/wire", ...contracts]),
   room("replicated", wings),
   // Only types come from the wire. A test bundles the entry, and finds neither Effect nor a node's code in it.
-  room("client", ["replicated/wire"]),
+  room("client", ["tokens", "replicated/wire"]),
   room("atom", ["replicated/client", "model"]),
   room("partitions", ["replicated", ...wings, ...protocols, "encodings", "closures"]),
   room("services", [...services, ...protocols, "encodings"]),

@@ -19,6 +19,7 @@ import {
   Struct,
   SubscriptionRef,
 } from "effect"
+import type { GetToken } from "../../client/Tokens.ts"
 import { once } from "../../internal/memoize.ts"
 import { checkOptions, type Forms } from "../../internal/options.ts"
 import { Deadlines } from "../../internal/time/Deadlines.ts"
@@ -34,6 +35,7 @@ import { type Lane, Lanes, PendingCall, PendingQuery, type Procedure, Sessions }
 import { ClusterGuard } from "./ClusterGuard.ts"
 import { Discovery, probe, probeAll, type Prober, type TransportTo } from "./Discovery.ts"
 import { clientClosed } from "./errors.ts"
+import { withFreshHeaders } from "./freshHeaders.ts"
 import { balanced, indirect } from "./indirect.ts"
 import { Subscriptions } from "./live/Subscriptions.ts"
 import { answersTo, caughtUpAt, type Follow } from "./live/View.ts"
@@ -48,6 +50,7 @@ import { siblings } from "./siblings.ts"
 import { SpareLanes } from "./SpareLanes.ts"
 import { LongWaits, type OpenStream } from "./streams.ts"
 import { memory, type Transport } from "./Transport.ts"
+import { UserTokens } from "./UserTokens.ts"
 import { watch } from "./watches.ts"
 
 /** Settings of a client. */
@@ -82,6 +85,11 @@ export interface Options {
    * it keeps to the cluster that it finds at first, or to one that was restored from it.
    */
   readonly cluster?: string
+  /**
+   * Returns the token of the signed-in user, which middleware gets in the header `authorization`. The client asks again
+   * before it expires, and after `SignIn.refresh`. Default: no token.
+   */
+  readonly userToken?: GetToken
 }
 
 /** The forms of `Options`. */
@@ -92,6 +100,7 @@ export const clientForms: Forms<Options> = {
   returnsToFirst: "boolean",
   transportTo: "function",
   cluster: "string",
+  userToken: "function",
 }
 
 /** The client that gives access to all services. */
@@ -156,14 +165,16 @@ export const makeRouted: (
     const context = yield* Effect.context<never>()
     const { after } = yield* Timers
     const stall = yield* makeReport(Effect.runForkWith(context))
-    const home = yield* ofCluster(transports, options, stall)
+    const tokens = options.userToken && (yield* UserTokens.make(options.userToken))
+    const home = yield* ofCluster(transports, options, stall, tokens)
     const connect: Connect = (partition, scope) => {
       const own = { ...Struct.pick(options, ["timeout"]), ...transportTo && { transportTo }, cluster: partition().id }
-      const client = ofCluster(transportsTo(partition, transports, transportTo, after), own, stall)
+      const client = ofCluster(transportsTo(partition, transports, transportTo, after), own, stall, tokens)
       return Effect.setContext(client, Context.add(context, Scope.Scope, scope))
     }
     const router = new Router(home, connect, yield* Scope.fork(yield* Effect.scope, "parallel"))
-    const { all, caughtUp } = new RoutedQueries(router)
+    const { all: routed, caughtUp } = new RoutedQueries(router)
+    const all = withFreshHeaders(routed)
     const client: ReplicatedClientService = {
       ...home,
       call: (procedure) => router.send(procedure, ({ call }) => call(procedure)),
@@ -172,6 +183,7 @@ export const makeRouted: (
       liveQueries: { all, caughtUp, stall: stall.changes },
       watch: router.watch,
       partitions: router,
+      signIn: tokens,
     }
     const make = Effect.flatMap(
       Effect.scope,
@@ -189,6 +201,7 @@ const ofCluster = Effect.fnUntraced(function* (
   transports: ReadonlyArray<Transport>,
   options: Options,
   stall: Report,
+  tokens: UserTokens | undefined,
 ): Effect.fn.Return<ReplicatedClientService, never, Scope.Scope> {
   const { isFirstNearest = false, timeout = "10 seconds" } = options
   const clock = yield* Clock.Clock
@@ -196,7 +209,7 @@ const ofCluster = Effect.fnUntraced(function* (
   const fork = Effect.runForkWith(yield* Effect.context<never>())
   const first = isFirstNearest ? 0 : yield* Random.nextIntBetween(0, transports.length, { halfOpen: true })
   const outage = yield* makeReport(fork)
-  const nodes = nodesOf(transports, first, options, { after, fork, onOutage: outage.reporter() })
+  const nodes = nodesOf(transports, first, options, { after, fork, onOutage: outage.reporter(), tokens })
   const deadlines = new Deadlines(Duration.toMillis(timeout), { after, nowMs: () => monotonicMs(clock) }, expireAll)
   const waits = new LongWaits(after, (warning) => fork(Effect.logWarning(warning)))
   const { close, requests } = requestsTo(nodes, deadlines, after, stall, waits)
@@ -204,7 +217,7 @@ const ofCluster = Effect.fnUntraced(function* (
   if (options.returnsToFirst && nodes.first !== undefined) {
     yield* Effect.forkScoped(keepTo(nodes.first, nodes, deadlines))
   }
-  return { ...requests, outage: outage.changes }
+  return { ...requests, ...tokens?.signing(requests, timeout), outage: outage.changes }
 })
 
 /** Brings the routes back to a link within a second, once its node takes calls again. */
@@ -326,6 +339,7 @@ interface NodesDependencies {
   readonly after: Timers["after"]
   readonly fork: Fork
   readonly onOutage: (problem: string | undefined) => void
+  readonly tokens: UserTokens | undefined
 }
 
 /** The routes start at the transport with the index `first`. */
@@ -333,25 +347,26 @@ const nodesOf = (
   transports: ReadonlyArray<Transport>,
   first: number,
   { cluster, transportTo }: Options,
-  { after, fork, onOutage }: NodesDependencies,
+  { after, fork, onOutage, tokens }: NodesDependencies,
 ): Nodes => {
+  const linkBy = (transport: Transport) => new Link(tokens?.around(transport) ?? transport, after)
   const addresses = () => links.map(({ address }) => address)
   const guard: ClusterGuard = new ClusterGuard(cluster, after, addresses, () => discovery?.startOver())
   const links: Array<Link> = transports.map((transport) =>
-    new Link(guard.guarded(balanced(transport, transports.length === 1, after)), after)
+    linkBy(guard.guarded(balanced(transport, transports.length === 1, after)))
   )
   const unlisted: TransportTo = (contact) => {
     const transport = transportTo?.(contact)
     return transport && addresses().includes(transport.address) ? undefined : transport
   }
-  const linkThrough = (by: Link, node: NodeId) => new Link(indirect(node, by, unlisted, after), after)
+  const linkThrough = (by: Link, node: NodeId) => linkBy(indirect(node, by, unlisted, after))
   const leader = new Route(fork, links, first, "leader", linkThrough)
   const any = new Route(fork, links, first, "any")
   const routes = [leader, any]
   const outage = outageReporter(links, onOutage)
   for (const link of links) link.addUser(outage)
   const discovery = transportTo && new Discovery(links, routes, transportTo, (transport) => {
-    const link = new Link(guard.guarded(transport), after)
+    const link = linkBy(guard.guarded(transport))
     for (const route of routes) route.listen(link)
     link.addUser(outage)
     return link

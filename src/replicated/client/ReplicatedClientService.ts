@@ -54,6 +54,8 @@ export interface ReplicatedClientService {
    * and before the first attempt. The stream ends with the client.
    */
   readonly outage: Stream.Stream<string | undefined>
+  /** What `SignIn` needs. A client has it with the option `userToken`. */
+  readonly signIn?: { readonly refresh: Effect.Effect<void>; readonly users: Stream.Stream<number> } | undefined
   /** What transactions and lists need to reach single partitions. A client that wraps another should pass it on. */
   readonly partitions?: ClientPartitions | undefined
 }

@@ -31,6 +31,7 @@ import type * as messages from "../wire/messages.ts"
 import { concern, type Position, type Topics } from "../wire/watches.ts"
 import type { Procedure } from "./calls.ts"
 import type { CallError, QueryError, WatchError } from "./errors.ts"
+import { preparers } from "./freshHeaders.ts"
 import { ReplicatedClient } from "./ReplicatedClient.ts"
 import type { ReplicatedClientService } from "./ReplicatedClientService.ts"
 import { type Enclosing, inTransaction } from "./transactions/Current.ts"
@@ -227,9 +228,14 @@ export const make = <Rpcs extends Rpc.Any, Change>(definition: Definition<Rpcs, 
       }) as StaleClient<Rpcs>
     ),
     live: each(({ bind, decode, isReadOnly, name }) => (payload, options) => {
-      const prepare = Effect.contextWith((context: Context.Context<never>) =>
-        isReadOnly ? bind(context)(payload, options, Effect.succeed) : Effect.die(notReadOnly(name, "live"))
-      )
+      const prepare = Effect.contextWith((context: Context.Context<never>) => {
+        if (!isReadOnly) return Effect.die(notReadOnly(name, "live"))
+        const prepared = bind(context)(payload, options, Effect.succeed)
+        return Effect.tap(
+          prepared,
+          (one) => Effect.sync(() => preparers.set(one, Effect.setContext(prepared, context))),
+        )
+      })
       const answers = Effect.zipWith(prepare, ReplicatedClient, (procedure, { live }) => live(procedure))
       const stream = Stream.mapEffect(Stream.unwrap(answers), decode)
       liveSources.set(stream, { prepare, decode })

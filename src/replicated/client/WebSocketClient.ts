@@ -40,6 +40,11 @@ const problemWith = (urls: ReadonlyArray<string>): string | undefined => {
 export const connector = (
   { tls, token: secret = "" }: Pick<Options, "tls" | "token">,
 ): Effect.Effect<(url: string) => Transport, InvalidUrls> => {
+  if (typeof secret === "function") {
+    return Effect.fail(
+      new InvalidUrls({ problem: '"token" is that of the nodes; give a user\'s function as "userToken"' }),
+    )
+  }
   const given = Token.trimmed(redacted(secret))
   // An empty token counts as no token. Nodes without a token serve clients that send one.
   const token = Redacted.value(given) === "" ? undefined : given

@@ -340,6 +340,8 @@ export class ClientConnection implements Connection {
       case "NextPart":
       case "Barrier":
         return this.feed.ask(id, request)
+      case "Renew":
+        return this.middleware.renew(envelope, request.requests)
       case "ListMembers":
       case "ChangeMembers":
         return this.with.fork(Effect.map(this.with.viewRequests.answer(id, request), this.respond))

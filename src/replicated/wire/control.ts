@@ -12,6 +12,9 @@ import type * as Transactions from "./transactions.ts"
  */
 export type OfFeed = { readonly _tag: "NextPart" | "Barrier" }
 
+/** Gives these live queries and watches the headers of its envelope (`live.ts`). It is answered at once. */
+export type Renew = { readonly _tag: "Renew"; readonly requests: ReadonlyArray<number> }
+
 /** A list is answered with a roster, and a change with its progress or a refusal. Both are safe to repeat. */
 export type OfMembers =
   | { readonly _tag: "ListMembers"; readonly needsMajority: boolean }
@@ -30,4 +33,4 @@ export type TransactionCall =
   | { readonly _tag: "Enlist"; readonly call: Transactions.Call }
   | { readonly _tag: "Order"; readonly addressed: Transactions.Addressed }
 
-export type Control = OfFeed | OfMembers | OfServices | TransactionQuery | TransactionCall
+export type Control = OfFeed | Renew | OfMembers | OfServices | TransactionQuery | TransactionCall

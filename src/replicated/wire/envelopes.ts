@@ -30,6 +30,7 @@ export interface Envelope extends Address {
 const addresses: Record<Control["_tag"], Address> = {
   NextPart: { service: feed, procedure: "Next" },
   Barrier: { service: feed, procedure: "Barrier" },
+  Renew: { service: feed, procedure: "Renew" },
   ListMembers: { service: members, procedure: "List" },
   ChangeMembers: { service: members, procedure: "Advance" },
   ListServices: { service: "~rows", procedure: "~rows.Directory" },
@@ -60,6 +61,8 @@ export const isOfTransactions = ({ service }: Pick<Address, "service">): boolean
 
 const payloadOf = (control: Control): Schema.Json => {
   switch (control._tag) {
+    case "Renew":
+      return control.requests
     case "ListMembers":
       return control.needsMajority ? { needsMajority: true } : null
     case "ChangeMembers":
@@ -98,6 +101,10 @@ export const unwrap = (_tag: Control["_tag"], envelope: Call | Query): Unwrapped
     case "Enlist":
     case "Order":
       return badRequest(id, `${service} has no such query: "${procedure}"`)
+    case "Renew":
+      return Array.isArray(payload) && payload.every(Predicate.isNumber)
+        ? { _tag, requests: payload }
+        : badRequest(id, "a renewal takes a list with the numbers of requests")
     case "ListMembers":
       return { _tag, needsMajority: Predicate.hasProperty(payload, "needsMajority") }
     case "ChangeMembers": {

@@ -8,6 +8,10 @@
  * show one moment. The client asks for each part of a round by a `NextPart` (`control.ts`), some parts ahead. So the replica
  * does nothing for a client that does not read.
  *
+ * Each answer passes the query's middleware. To give that a new token, a client sends a `Renew` with the ids of its queries and
+ * watches, and the headers that have changed. No handler runs for it. A query ends with `Outdated` if its middleware then
+ * provides another caller, or denies it, or if its token expires.
+ *
  * An older replica answers with only `isLive`, and sends `Outdated` once the answer would differ. An older client gets the same.
  * Without `isLive`, nothing follows. In both cases the client asks again.
  *

@@ -17,6 +17,7 @@ const asCall = (envelope: Envelope): Call => Call({ id: 7, session: "s", request
 const released: ReadonlyArray<readonly [Control, service: string, procedure: string, Envelope["payload"]]> = [
   [{ _tag: "NextPart" }, "Synod.LiveQueries", "Next", null],
   [{ _tag: "Barrier" }, "Synod.LiveQueries", "Barrier", null],
+  [{ _tag: "Renew", requests: [3, 4] }, "Synod.LiveQueries", "Renew", [3, 4]],
   [{ _tag: "ListMembers", needsMajority: false }, "Synod.Members", "List", null],
   [{ _tag: "ListMembers", needsMajority: true }, "Synod.Members", "List", { needsMajority: true }],
   [{ _tag: "ChangeMembers", change }, "Synod.Members", "Advance", change],

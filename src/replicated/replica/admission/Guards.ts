@@ -19,6 +19,7 @@ import {
   ReadOnly,
   TimeLimit,
 } from "../../machine/service/annotations.ts"
+import { ValidUntil } from "../../machine/service/admitting.ts"
 import { watchOf } from "../../machine/service/Middleware.ts"
 import type * as Service from "../../machine/service/Service.ts"
 import { InvalidReplica, type Options } from "../options.ts"
@@ -26,10 +27,10 @@ import { InvalidReplica, type Options } from "../options.ts"
 /** Compares the contexts outside and inside middleware. Throws if it has added a service that `provided` lacks. */
 type ProvidedCheck = (outside: Context.Context<never>, inside: Context.Context<never>) => void
 
-/** Combinators such as `Effect.fn`, `scoped` and `retry` provide these without being asked. */
+/** Combinators such as `Effect.fn`, `scoped` and `retry` provide these without being asked. The last is for the node. */
 const incidental: ReadonlySet<string> = new Set(
   [Layer.CurrentMemoMap, References.CurrentStackFrame, Schedule.CurrentMetadata, Scope.Scope, Tracer.ParentSpan]
-    .map(({ key }) => key),
+    .map(({ key }) => key).concat(ValidUntil.key),
 )
 
 /** Makes the check for a service. Middleware may set Effect's references for its own use, so they only cause a warning. */

@@ -27,6 +27,7 @@ import { invariant, violated } from "../../../internal/invariant.ts"
 import { once } from "../../../internal/memoize.ts"
 import * as JsonLength from "../../../model/JsonLength.ts"
 import * as SchemaCodec from "../../../runtime/SchemaCodec.ts"
+import { Undecided, ValidUntil } from "../../machine/service/admitting.ts"
 import { attributesOf, isTraced } from "../../machine/service/annotations.ts"
 import type { Compiled, Procedure } from "../../machine/service/Procedure.ts"
 import { badRequest } from "../../wire/codes.ts"
@@ -40,10 +41,11 @@ import type { Guard } from "./Guards.ts"
 import { maxWatches, middlewareTimeoutMs } from "../limits.ts"
 import type { Screen } from "../live/Feed.ts"
 import type { Accepted } from "./payloads.ts"
+import { type Check, type RecheckParts, Rechecks } from "./Rechecks.ts"
 import { type Requester, type Respond, type SubscriptionParts, Subscriptions } from "./Requester.ts"
 
 export interface MiddlewareParts
-  extends SubscriptionParts, CallerParts, Pick<Core, "self" | "onDefect" | "after" | "runFork"> {
+  extends SubscriptionParts, CallerParts, RecheckParts, Pick<Core, "self" | "onDefect" | "after" | "runFork"> {
   readonly leaders: Leaders
   /** Why the replica cannot serve clients now; `undefined` if it can. */
   readonly unavailable: () => string | undefined
@@ -62,6 +64,18 @@ interface Guarded extends Pick<Procedure, "success" | "error"> {
   /** Starts the rest of the request. */
   readonly proceed: (middleware: Requester) => void
 }
+
+type HeaderFields = NonNullable<messages.Query["headers"]>
+
+/** The headers of a connection's latest renewal. Its requests share them, so that they take memory only once. */
+interface Renewal {
+  headers: HeaderFields
+}
+
+const refusalOfHeaders = (id: number, headers: HeaderFields): messages.Response | undefined =>
+  JsonLength.of(headers) > maxHeadersLength
+    ? badRequest(id, `its headers are longer than ${maxHeadersLength} characters; send fewer`)
+    : undefined
 
 const nothing = SchemaCodec.make<unknown>(Schema.Void)
 
@@ -83,6 +97,7 @@ export class MiddlewareCalls {
   /** By the ids of their requests. Invariant: `calls.size <= maxWatches`, and none of them is over. */
   private readonly calls = new Map<number, MiddlewareCall>()
   private client: Rpc.ServerClient | undefined
+  private readonly renewal: Renewal = { headers: {} }
   private readonly with: MiddlewareParts
   private readonly respond: Respond
 
@@ -98,10 +113,8 @@ export class MiddlewareCalls {
     if (this.calls.has(id)) {
       return badRequest(id, `request ${id} has not ended; give each request a number of its own`)
     }
-    if (JsonLength.of(headers) > maxHeadersLength) {
-      return badRequest(id, `its headers are longer than ${maxHeadersLength} characters; send fewer`)
-    }
-    if (this.calls.size < maxWatches) return undefined
+    const refusal = refusalOfHeaders(id, headers)
+    if (refusal !== undefined || this.calls.size < maxWatches) return refusal
     const limit = `this connection has ${maxWatches} requests and watches behind middleware, the most that it may have`
     return messages.Unavailable({ id, why: `${limit}: end some, or use another client`, isFinal: true })
   }
@@ -124,6 +137,15 @@ export class MiddlewareCalls {
     this.begin({ request, service, payload, guard, success: nothing, error: service.watchError, proceed })
   }
 
+  /** Gives live queries and watches the headers of this request, in place of those of the same names. */
+  renew({ headers = {}, id }: Guarded["request"], requests: ReadonlyArray<number>): void {
+    const refusal = refusalOfHeaders(id, headers)
+    if (refusal !== undefined) return this.respond(refusal)
+    this.renewal.headers = headers
+    for (const one of requests) this.calls.get(one)?.renew(this.renewal)
+    this.respond(messages.Answered({ id, exit: { _tag: "Success", value: null }, ageMs: 0 }))
+  }
+
   /** Ends a request without a response, if it is inside its middleware. */
   end(id: number): void {
     this.calls.get(id)?.end()
@@ -139,6 +161,7 @@ export class MiddlewareCalls {
     const client = this.client ??= new Rpc.ServerClient(this.with.nextClient())
     const call = new MiddlewareCall(this.with, { ...guarded, client }, this.respond, () => this.calls.delete(id))
     this.calls.set(id, call)
+    if (guarded.request._tag === "Watch" || isLive(guarded.request)) call.keepChecking()
     call.begin()
   }
 }
@@ -167,6 +190,10 @@ class MiddlewareCall {
   private held: messages.Response | undefined
   /** Only a live query is ever "answered": it has sent its first answer. */
   private state: "passing" | "answered" | "over" = "passing"
+  /** When its credential expires, as the middleware has said. */
+  private validUntilMs = Infinity
+  private renewal: Renewal | undefined
+  private rechecks: Rechecks | undefined
   private cancelTimeout: () => void = () => {}
   private readonly with: MiddlewareParts
   private readonly guarded: Guarded
@@ -188,11 +215,22 @@ class MiddlewareCall {
     this.fiber.addObserver((exit) => this.finish(exit))
   }
 
+  /** Has it pass its middleware again whenever its credential expires, or is renewed. Call it before `begin`. */
+  keepChecking(): void {
+    this.rechecks = new Rechecks(this.with, (onAdmitted) => this.recheck(onAdmitted))
+  }
+
+  renew(renewal: Renewal): void {
+    this.renewal = renewal
+    if (this.requester !== undefined) this.rechecks?.renewed()
+  }
+
   /** Interrupts the middleware, and ends a watch. A call that is on its way to the log continues. */
   end(): void {
     if (this.state === "over") return
     this.state = "over"
     this.cancelTimeout()
+    this.rechecks?.end()
     this.requester?.subscriptions.close()
     this.fiber?.interruptUnsafe()
     this.onEnd()
@@ -258,6 +296,7 @@ class MiddlewareCall {
     if (this.requester !== undefined) return answered
     const { client, guard, request, service } = this.guarded
     guard.check?.(outside, fiber.context)
+    this.validUntilMs = fiber.getRef(ValidUntil)
     return Effect.flatMap(checkCaller(this.with, service, fiber.context, request.guest ?? `${client.id}`), (caller) => {
       if (this.state === "over") return Effect.interrupt
       if (this.requester === undefined) this.proceed(caller)
@@ -272,6 +311,7 @@ class MiddlewareCall {
     const subscriptions = new Subscriptions(this.with, respond, (exit, then) => this.screen(exit, then))
     this.requester = { respond, subscriptions, ...caller }
     this.cancelTimeout()
+    this.rechecks?.admitted(this.validUntilMs)
     // The replica may have stopped serving while the middleware ran.
     const why = this.with.unavailable()
     if (why === undefined) proceed(this.requester)
@@ -280,16 +320,40 @@ class MiddlewareCall {
 
   /** Runs the middleware again, around a later answer of a live query. That answer is only for the caller that it had. */
   private screen(exit: messages.Exit, then: Parameters<Screen>[1]): () => void {
-    const [{ id }, caller] = [this.guarded.request, JSON.stringify(this.requester?.values)]
+    const { id } = this.guarded.request
+    return this.runAgain(
+      (again) => again.onResponse(messages.Answered({ id, exit, ageMs: 0, isLive: true })),
+      (response) => then(response._tag === "Answered" && isLive(response) ? response.exit : undefined),
+    )
+  }
+
+  /** Runs the middleware again, without an answer. If that does not admit it, the client must ask again. */
+  private recheck(onAdmitted: Parameters<Check>[0]): () => void {
+    const { _tag, id } = this.guarded.request
+    const why = `the middleware of ${this.name} no longer lets it pass`
+    const onEntered = (again: MiddlewareCall) => {
+      again.end()
+      onAdmitted(again.validUntilMs)
+    }
+    return this.runAgain(
+      onEntered,
+      () => this.endWith(_tag === "Watch" ? messages.Unavailable({ id, why, isPause: true }) : Outdated({ id })),
+    )
+  }
+
+  /** Runs the middleware with the latest headers. Only the same caller enters. Returns a function that gives up. */
+  private runAgain(onEntered: (again: MiddlewareCall) => void, then: Respond): () => void {
+    const { guarded, renewal, requester } = this
+    const request = { ...guarded.request, headers: { ...guarded.request.headers, ...renewal?.headers } }
     const proceed = ({ respond, values }: Requester) =>
-      respond(
-        JSON.stringify(values) === caller ? messages.Answered({ id, exit, ageMs: 0, isLive: true }) : Outdated({ id }),
-      )
+      JSON.stringify(values) === JSON.stringify(requester?.values)
+        ? onEntered(again)
+        : respond(Outdated({ id: request.id }))
     const respond: Respond = (response) => {
       again.end()
-      then(response._tag === "Answered" && isLive(response) ? response.exit : undefined)
+      then(response)
     }
-    const again = new MiddlewareCall(this.with, { ...this.guarded, proceed }, respond, () => {})
+    const again = new MiddlewareCall(this.with, { ...guarded, request, proceed }, respond, () => {})
     again.begin()
     return () => again.end()
   }
@@ -331,11 +395,13 @@ class MiddlewareCall {
     if (isInterrupted || (request._tag === "Watch" && Exit.isSuccess(outcome))) {
       return messages.Unavailable({ id, why: `the middleware of ${this.name} has ended the request` })
     }
+    const reason = contentOf(outcome)
+    if (reason instanceof Undecided) return messages.Unavailable({ id, why: reason.message, isPause: true })
     const exit = this.encode(outcome)
     // A denial tells the caller that nothing was done. That is known only of a first attempt.
     if (request._tag === "Call" && request.isFirst !== true && exit._tag !== "Success") {
-      const reason = exit._tag === "Died" ? exit.defect : JSON.stringify(exit.error)
-      return messages.Unavailable({ id, why: `its middleware denied a later attempt: ${reason}`, isFinal: true })
+      const denial = exit._tag === "Died" ? exit.defect : JSON.stringify(exit.error)
+      return messages.Unavailable({ id, why: `its middleware denied a later attempt: ${denial}`, isFinal: true })
     }
     return messages.Answered({ id, exit: exit._tag === "Failure" ? { ...exit, isDenial: true } : exit, ageMs: 0 })
   }

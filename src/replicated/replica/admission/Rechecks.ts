@@ -1,0 +1,63 @@
+/**
+ * Decides when a live query or a watch must pass its middleware again although nothing has changed: when its credential
+ * expires, and soon after its client has sent a new one.
+ *
+ * @module
+ */
+import type { Core } from "../core.ts"
+
+/** A check waits at least this long, so that neither a client nor middleware can keep the node checking. */
+const minDelayMs = 100
+
+/** Checks are spread over this time, since all queries of a connection share one token. */
+const spreadMs = 400
+
+export type RecheckParts = Pick<Core, "after" | "draw" | "hostClock">
+
+/** Runs the middleware. If that admits the same caller, it reports until when. Returns a function that gives up. */
+export type Check = (onAdmitted: (validUntilMs: number) => void) => () => void
+
+export class Rechecks {
+  private state: "valid" | "renewed" | "checking" | "renewed while checking" | "over" = "valid"
+  /** Cancels the timer, or the check under way. */
+  private cancel: () => void = () => {}
+  private readonly with: RecheckParts
+  private readonly check: Check
+
+  constructor(parts: RecheckParts, check: Check) {
+    this.with = parts
+    this.check = check
+  }
+
+  /** Notes that middleware has admitted the request. */
+  admitted(validUntilMs: number): void {
+    if (this.state === "over" || this.state === "renewed") return
+    const isRenewed = this.state === "renewed while checking"
+    this.state = isRenewed ? "renewed" : "valid"
+    if (isRenewed) this.checkIn(0)
+    else if (validUntilMs < Infinity) this.checkIn(validUntilMs - this.with.hostClock.currentTimeMillisUnsafe())
+  }
+
+  /** Notes a new token, which may stand for another caller. */
+  renewed(): void {
+    if (this.state === "checking") this.state = "renewed while checking"
+    if (this.state !== "valid") return
+    this.state = "renewed"
+    this.checkIn(0)
+  }
+
+  end(): void {
+    this.state = "over"
+    this.cancel()
+  }
+
+  private checkIn(delayMs: number): void {
+    const { after, draw } = this.with
+    this.cancel()
+    this.cancel = after(Math.max(delayMs, minDelayMs) + draw() * spreadMs, () => {
+      this.state = "checking"
+      const giveUp = this.check((validUntilMs) => this.admitted(validUntilMs))
+      if (this.state === "checking") this.cancel = giveUp
+    })
+  }
+}
