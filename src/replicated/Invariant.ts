@@ -1,5 +1,5 @@
 /**
- * Rules about the states of services, which `simulate` checks after every entry of the log.
+ * Rules about the states of services, which `check` and `simulate` judge.
  *
  * @module
  */
@@ -11,6 +11,8 @@ export interface Invariant {
   readonly services: ReadonlyArray<Any>
   /** Takes the state of each of the services, in their order. */
   readonly holds: (states: ReadonlyArray<unknown>) => boolean
+  /** Whether it has to hold only when nothing waits any more. Default: false. */
+  readonly isAtRest?: boolean
 }
 
 /** The state of each service. */
@@ -43,3 +45,24 @@ export const make = <const Services extends readonly [Any, ...ReadonlyArray<Any>
   }
   return { name, services, holds: (states) => Reflect.apply(holds, undefined, states) }
 }
+
+/**
+ * States an invariant that has to hold only when nothing waits any more: no message, no job, and no timer but those that
+ * repeat for ever. `check` judges it in its search of actors. Simulated days leave it out.
+ *
+ * @example
+ * ```ts
+ * import { Invariant, type ReplicatedService } from "@synod/synod"
+ * import type { Schema } from "effect"
+ *
+ * type Counting = ReplicatedService.Any & { readonly state: Schema.Codec<number> }
+ * declare const Sent: Counting, Received: Counting
+ *
+ * const arrived = Invariant.atRest("all money arrives", [Sent, Received], (sent, received) => sent === received)
+ * ```
+ */
+export const atRest = <const Services extends readonly [Any, ...ReadonlyArray<Any>]>(
+  name: string,
+  services: Services,
+  holds: (...states: States<Services>) => boolean,
+): Invariant => ({ ...make(name, services, holds), isAtRest: true })

@@ -134,7 +134,7 @@ export const suiteOf = (
   return {
     services: workload === undefined ? services.map(bypassed) : services,
     called: services.filter((service) => service === subject || !builtIn.includes(service)),
-    invariants: [...invariants],
+    invariants: [...invariants].filter(({ isAtRest }) => isAtRest !== true),
     workload,
     application: obstacle === undefined ? application : {},
     deployed: workload === undefined ? deployed.map(bypassed) : deployed,

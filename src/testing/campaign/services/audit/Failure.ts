@@ -4,6 +4,7 @@
  * @module
  */
 import { Exit } from "effect"
+import type { Entry } from "../../../../actors/Outbox.ts"
 import { counted } from "../../../../internal/counted.ts"
 import type { Key } from "../../../../model/table/Key.ts"
 import type { Procedure } from "../../../../replicated/client/calls.ts"
@@ -27,8 +28,8 @@ export interface Step {
   readonly rows?: ReadonlyArray<HandledRow>
 }
 
-/** A due row, and the place of its handler. */
-export type HandledRow = readonly [where: string, key: Key]
+/** A due row, and the place of its handler. One of an actor's outbox comes with its entry. */
+export type HandledRow = readonly [where: string, key: Key, entry?: Entry | undefined]
 
 /** A call that has run. */
 export interface Ran {
@@ -93,8 +94,17 @@ const entryInWords = (call: Call): string =>
 const ranInWords = ({ call, exit }: Ran): string =>
   call.service === Wire.service ? "it commits" : `${entryInWords(call)}: ${exitInWords(exit)}`
 
+const rowInWords = ([where, key, entry]: HandledRow): string => {
+  if (entry === undefined) return `${where} for the row ${short(words(key))}`
+  const { actor, kind, lane, payload, procedure, service } = entry
+  if (kind === "job") return `the job ${procedure} ${short(words(JSON.parse(payload)))} of ${service} ${actor} is ready`
+  const call = callInWords({ service, procedure, payload: JSON.parse(payload) })
+  if (kind === "timer") return `the timer ${JSON.stringify(lane)} calls ${call}`
+  return `the message ${call} from ${actor} ${kind === "scheduled" ? "is sent" : "arrives"}`
+}
+
 const dueWorkInWords = (rows: Step["rows"] = []): string => {
-  const named = rows.slice(0, maxRows).map(([where, key]) => `${where} for the row ${short(words(key))}`)
+  const named = rows.slice(0, maxRows).map(rowInWords)
   const more = rows.length > maxRows ? `, and ${rows.length - maxRows} more` : ""
   return `the work that is due runs${rows.length === 0 ? "" : `: ${named.join(", ")}${more}`}`
 }

@@ -4,8 +4,11 @@
  *
  * @module
  */
+import { Schema } from "effect"
+import { Entry } from "../../../../actors/Outbox.ts"
 import { asInCommands } from "../../../../model/table/Key.ts"
 import type { Procedure } from "../../../../replicated/client/calls.ts"
+import type { DueRow } from "../../../../replicated/machine/due/DueRows.ts"
 import type { Invariant } from "../../../../replicated/Invariant.ts"
 import type { Answer, Batch, Call } from "../../../../replicated/machine/Batch.ts"
 import { CommandEvaluator } from "../../../../replicated/machine/commands/CommandEvaluator.ts"
@@ -183,6 +186,12 @@ export const problemWith = ({ holds, name }: Invariant, states: ReadonlyArray<un
   }
 }
 
+/** The message, timer or job in a due row; `undefined` for any other row. */
+const entryOf = ({ dueWork }: ServiceInstance, { key, table }: DueRow): Entry | undefined => {
+  const row = table.isBuiltIn ? dueWork.rows.rowsOf(table)?.get(key) : undefined
+  return Schema.is(Entry)(row) ? row : undefined
+}
+
 /** Applies batches or single steps, and keeps the first failure. */
 export class Replay extends Stepwise {
   failure: Failure | undefined
@@ -248,7 +257,9 @@ export class Replay extends Stepwise {
 
   protected override begin(run: Run, frame: Frame<ServiceInstance>): Frame<ServiceInstance> {
     const { reason, service: { service: { name } }, where } = run
-    if (reason._tag === "Row" && this.#program.tested.includes(name)) this.#rows.push([where, reason.row.key])
+    if (reason._tag === "Row" && this.#program.tested.includes(name)) {
+      this.#rows.push([where, reason.row.key, entryOf(run.service, reason.row)])
+    }
     const { calls } = frame
     return super.begin(
       run,
