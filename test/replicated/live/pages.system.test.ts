@@ -3,6 +3,7 @@ import { expect, it } from "@effect/vitest"
 import { Effect, Exit, Option, Random, Schema, type Scope, Stream } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { Live, ReadOnly, type ReplicatedClient, ReplicatedService, Table } from "@synod/synod"
+import { liveSources } from "../../../src/replicated/client/TypedClient.ts"
 import { world } from "../fixture.ts"
 import { clientOn } from "../gate/till.ts"
 import { collect } from "./Board.ts"
@@ -88,6 +89,23 @@ test("loaded rows stay while new ones come, and each of those reruns about one p
   for (const line of lines(100, 100)) yield* change([line])
   expect(seen.at(-1)!.rows).toEqual(lines(50, 150).toReversed())
   expect(runs).toBeLessThan(130)
+})
+
+test("an answer that comes while more rows are being asked for does not offer them again", function* () {
+  yield* change(lines(0, 10))
+  const slowly = (paging: Table.Paging) => {
+    const stream = List.live.Page(paging)
+    const source = liveSources.get(stream)!
+    liveSources.set(stream, { ...source, prepare: Effect.delay(source.prepare, 100) })
+    return stream
+  }
+  const seen = yield* collect(Live.pages(slowly, { size: 2 }))
+  const loadMore = Effect.suspend(() => seen.at(-1)!.loadMore)
+  yield* Effect.sleep(200)
+  yield* Effect.all([loadMore, Effect.andThen(change([{ id: 9, rank: 10 }]), loadMore)], { concurrency: 2 })
+  yield* Effect.sleep(500)
+  yield* Effect.andThen(loadMore, Effect.sleep(500))
+  expect(seen.at(-1)!.rows.map(({ id }) => id)).toEqual([9, 8, 7, 6, 5, 4])
 })
 
 test("a flood of rows pushes the last pages out", function* () {

@@ -72,23 +72,28 @@ class Pager {
 
   /** Asks for pages that end at these cursors, and one more. Does nothing if the pages are no longer those of `seen`. */
   cutAt(ends: ReadonlyArray<Cursor>, seen: Pager["asked"]): Effect.Effect<void, unknown> {
+    return this.lock.withPermit(Effect.suspend(() => seen === this.asked ? this.askFor(ends, this.loads) : Effect.void))
+  }
+
+  /** The count of loads changes together with the queries, so that no answer pairs the old cursor with the new count. */
+  private askFor(ends: ReadonlyArray<Cursor>, loads: number): Effect.Effect<void, unknown> {
     const entryOf = (until: Cursor | undefined, at: number) => {
       const paging = { ...ends[at - 1] && { after: ends[at - 1] }, ...until && { until } }
       const name = JSON.stringify(paging)
       const known = this.known.get(name)
       return Effect.map(known ? Effect.succeed(known) : this.ask(paging), (one) => [name, { ...one, until }] as const)
     }
-    return this.lock.withPermit(Effect.gen({ self: this }, function* () {
-      if (seen !== this.asked) return
-      this.known = new Map(yield* Effect.forEach([...ends.slice(0, this.loads + maxSplits), undefined], entryOf))
+    return Effect.map(Effect.forEach([...ends.slice(0, loads + maxSplits), undefined], entryOf), (entries) => {
+      this.loads = loads
+      this.known = new Map(entries)
       this.asked = [...this.known.values()]
       this.follow(this.asked.map(({ procedure }) => procedure))
-    }))
+    })
   }
 
   /** The rows of these answers, unless a page has outgrown its answer. Splits the large ones. */
   take(exits: ReadonlyArray<Exit>): Effect.Effect<ReadonlyArray<Pages<unknown>>, unknown> {
-    const { asked } = this
+    const { asked, loads } = this
     if (exits.length !== asked.length) return Effect.succeed([])
     return Effect.gen({ self: this }, function* () {
       const pages = yield* decodeAll(asked, exits)
@@ -98,18 +103,17 @@ class Pager {
       if (Arr.dedupe([...ends, next]).length <= ends.length) return yield* Effect.die(new Error(ignoresUntil))
       const hasGap = closed.some(({ next }) => Option.isSome(next))
       if (hasGap || closed.some(({ split }) => split !== undefined)) yield* this.cutAt(ends, asked)
-      const loadMore = next === undefined ? Effect.void : this.loadAfter(next)
+      const loadMore = next === undefined ? Effect.void : this.loadAfter(next, loads)
       return hasGap ? [] : [{ rows: pages.flatMap(({ rows }) => rows), hasMore: next !== undefined, loadMore }]
     })
   }
 
-  private loadAfter(cursor: Cursor): Effect.Effect<void> {
-    const { loads } = this
-    return Effect.suspend(() => {
-      if (loads !== this.loads) return Effect.void
-      this.loads++
-      return Effect.orDie(this.cutAt([...this.asked.flatMap(({ until }) => until ? [until] : []), cursor], this.asked))
-    })
+  /** Does nothing if another load has come first. */
+  private loadAfter(cursor: Cursor, loads: number): Effect.Effect<void> {
+    return this.lock.withPermit(Effect.suspend(() => {
+      const ends = this.asked.flatMap(({ until }) => until ? [until] : [])
+      return loads === this.loads ? Effect.orDie(this.askFor([...ends, cursor], loads + 1)) : Effect.void
+    }))
   }
 }
 
