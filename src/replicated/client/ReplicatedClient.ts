@@ -173,7 +173,7 @@ export const makeRouted: (
       return Effect.setContext(client, Context.add(context, Scope.Scope, scope))
     }
     const router = new Router(home, connect, yield* Scope.fork(yield* Effect.scope, "parallel"))
-    const { all: routed, caughtUp } = new RoutedQueries(router)
+    const { all: routed, caughtUp } = new RoutedQueries(router, after)
     const all = withFreshHeaders(routed)
     const client: ReplicatedClientService = {
       ...home,

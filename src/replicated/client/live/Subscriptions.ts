@@ -22,6 +22,7 @@ import { Link } from "../Link.ts"
 import type { Route } from "../Route.ts"
 import type { LongWaits } from "../streams.ts"
 import type { IsAwaited } from "./readers.ts"
+import { afterTurn } from "./turn.ts"
 
 /** How many parts of rounds a node may send ahead. */
 const partsAhead = 3
@@ -208,7 +209,7 @@ export class Subscriptions {
    */
   whenCurrent(then: () => void, queries: Iterable<Query>): () => void {
     let cancelTurn = () => {}
-    const resume = () => cancelTurn = this.after(1, then)
+    const resume = () => cancelTurn = afterTurn(this.after, then)
     const waiter = { barriers: ++this.barriers, queries: new Set(queries), resume }
     this.waiters.add(waiter)
     this.proceed()

@@ -6,9 +6,11 @@
  */
 import { Array as Arr, Deferred, Effect, Stream } from "effect"
 import { violated } from "../../../internal/invariant.ts"
+import type { Timers } from "../../../internal/time/Timers.ts"
 import type { Exit } from "../../wire/calls.ts"
 import type { Procedure } from "../calls.ts"
 import type { QueryError } from "../errors.ts"
+import { afterTurn } from "../live/turn.ts"
 import type { Follow } from "../live/View.ts"
 import type { ReplicatedClientService as Client } from "../ReplicatedClientService.ts"
 import { maxHints, type Router } from "./Router.ts"
@@ -44,9 +46,11 @@ export class RoutedQueries {
   /** How often a stream has begun again elsewhere. */
   private moves = 0
   private readonly router: Router
+  private readonly turn: Effect.Effect<void>
 
-  constructor(router: Router) {
+  constructor(router: Router, after: Timers["after"]) {
     this.router = router
+    this.turn = Effect.callback((resume) => Effect.sync(afterTurn(after, () => resume(Effect.void))))
   }
 
   readonly all = (begin: (follow: Follow) => void): Answers =>
@@ -71,7 +75,7 @@ export class RoutedQueries {
     const { moves, router } = this
     const all = Effect.forEach(router.clients, (client) => queriesOf(client).caughtUp, { concurrency: "unbounded" })
     const again = Effect.suspend(() => this.moves === moves ? Effect.void : this.caughtUp)
-    return Effect.flatMap(all, () => router.directory.length === 0 ? Effect.void : Effect.delay(again, "1 millis"))
+    return Effect.flatMap(all, () => router.directory.length === 0 ? Effect.void : Effect.andThen(this.turn, again))
   })
 
   private answersTo(wanted: Wanted): Answers {
