@@ -3,16 +3,19 @@
  *
  * @module
  */
-import { Context, Effect, Fiber, Layer, Option, Scope, Stream } from "effect"
+import { Context, Effect, Layer, Option, Scheduler, Stream } from "effect"
 import * as AsyncResult from "effect/reactivity/AsyncResult"
 import * as Atom from "effect/reactivity/Atom"
+import * as AtomRegistry from "effect/reactivity/AtomRegistry"
+import type { Update } from "../client/optimistic/Display.ts"
 import { checkOptions } from "../internal/options.ts"
 import type { Page, Paging } from "../model/Table.ts"
 import * as Live from "../replicated/client/live/Live.ts"
 import { Reader } from "../replicated/client/live/readers.ts"
 import { liveQueries } from "../replicated/client/live/sources.ts"
 import { ReplicatedClient } from "../replicated/client/ReplicatedClient.ts"
-import { Display, type Update } from "./Display.ts"
+import * as Shared from "./Shared.ts"
+import { atomOfCalls } from "./results.ts"
 
 /** The atom of a live query. It is `waiting` until its first answer, and while it shows an optimistic update. */
 export type LiveAtom<A, E> = Atom.Atom<AsyncResult.AsyncResult<A, E>>
@@ -38,7 +41,10 @@ export interface Atoms<R, LayerError = never> {
     query: (paging: Paging) => Stream.Stream<Page<Row>, E, R>,
     options: Live.PagesOptions,
   ) => Atom.Writable<AsyncResult.AsyncResult<Live.Pages<Row>, E | LayerError>, void>
-  /** Makes a call whenever the atom is set. It succeeds once the live atoms show it, and goes on if the atom is dropped. */
+  /**
+   * Makes a call whenever the atom is set. It succeeds once the live atoms show it, and goes on if the atom is dropped. The atom
+   * shows the results of overlapping calls in their order, and the promise of each gets its own.
+   */
   readonly call: <Argument, A, E>(
     call: (argument: Argument) => Effect.Effect<A, E, R>,
     options?: CallOptions<NoInfer<Argument>>,
@@ -47,17 +53,20 @@ export interface Atoms<R, LayerError = never> {
   readonly outage: Atom.Atom<string | undefined>
 }
 
-/** What the atoms of a client share in one registry. */
-class Shared extends Context.Service<Shared, { readonly display: Display; readonly scope: Scope.Scope }>()(
-  "@synod/synod/atom/Shared",
-) {}
+type Runtime<R, E> = Atom.AtomRuntime<R | ReplicatedClient | Shared.Shared, E>
 
-const layerShared = Layer.effect(Shared, Effect.map(Scope.Scope, (scope) => ({ display: new Display(scope), scope })))
+/** How long a client stays open after its last use. A server that renders a page never disposes of its registry. */
+const idleTime = "2 seconds"
 
-type Runtime<R, E> = Atom.AtomRuntime<R | ReplicatedClient | Shared, E>
+/** The atom that runs the query, for each atom of `live` and `pages`. The key is its `read`, which its copies share. */
+const runners = new WeakMap<object, object>()
 
-/** The atoms that `live` and `pages` have made. */
-const made = new WeakSet<object>()
+/** `Atom.keepAlive` and its like copy an atom. Users get a derived one, so that all its copies follow one query. */
+const derived = <A, Runner extends Atom.Atom<A>>(runner: Runner & Atom.Atom<A>) => {
+  const atom = Atom.transform<Runner, A>(runner, (get) => get<A>(runner), { initialValueTarget: runner })
+  runners.set(atom.read, runner)
+  return atom
+}
 
 /** Runs a stream for as long as an atom is in use. Unlike Effect's atom of a stream, it does not mark answers as `waiting`. */
 const follow = <A, E, R, LayerError>(
@@ -66,30 +75,39 @@ const follow = <A, E, R, LayerError>(
   atom: () => object,
 ) =>
 (get: Atom.AtomContext): AsyncResult.AsyncResult<A, E | LayerError> => {
-  const [built, previous] = [get(runtime), get.self<AsyncResult.AsyncResult<A, E | LayerError>>()]
+  const built = get(runtime)
   if (built._tag === "Failure") return AsyncResult.failure(built.cause)
-  let latest = AsyncResult.waitingFrom(previous)
-  if (built._tag === "Initial") return latest
-  const { display } = Context.get(built.value, Shared)
-  const answer = (result: typeof latest) => Effect.sync(() => display.answer(atom(), latest = result))
-  const unmount = display.mount(atom(), latest, (result) => get.setSelf(result))
+  const previous = get.self<AsyncResult.AsyncResult<A, E | LayerError>>()
+  const first = AsyncResult.waitingFrom(previous)
+  if (built._tag === "Initial") return first
+  const shared = Context.get(built.value, Shared.Shared)
+  const answer = (result: typeof first) => Effect.sync(() => shared.answer(atom(), result))
+  // A value that is waiting may have updates on top, which must not be applied twice.
+  const earlier = Option.exists(previous, ({ waiting }) => !waiting) ? first : undefined
+  const unmount = shared.mount(atom(), earlier, (result) => get.setSelf(result))
   const fiber = Stream.runForEach(stream, (value) => answer(AsyncResult.success(value))).pipe(
-    Effect.catchCause((cause) => answer(AsyncResult.failureWithPrevious(cause, { previous: Option.some(latest) }))),
+    // Without the last value, which may be that of a user who has signed out.
+    Effect.catchCause((cause) => answer(AsyncResult.failure(cause))),
+    // A long answer must reach the page in the same task as the others of its moment.
+    Effect.provideService(Scheduler.PreventSchedulerYield, true),
     Effect.runForkWith(Context.add(built.value, Reader, atom())),
   )
   get.addFinalizer(() => {
     fiber.interruptUnsafe()
     unmount()
   })
-  return latest
+  return first
 }
 
-const updatesOf = <Argument>({ optimistic }: CallOptions<Argument>, argument: Argument): ReadonlyArray<Update> => {
-  const updates: Array<Update> = []
+const updatesOf = <Argument>({ optimistic }: CallOptions<Argument>, argument: Argument) => {
+  const updates: Array<Update<object, Shared.Result>> = []
   optimistic?.(argument, (atom, f) => {
-    if (!made.has(atom)) throw new TypeError("only an atom of live or pages takes an update; pass the one behind yours")
+    const query = runners.get(atom.read)
+    if (query === undefined) {
+      throw new TypeError("only an atom of live or pages takes an update; pass the one behind yours")
+    }
     // It gets only values of this atom.
-    updates.push({ atom, apply: f as Update["apply"] })
+    updates.push({ query, apply: AsyncResult.map(f as (value: unknown) => unknown) })
   })
   return updates
 }
@@ -102,34 +120,38 @@ const outages: Stream.Stream<string | undefined, never, ReplicatedClient> = Stre
   ),
 )
 
-/** Makes the atoms of a client. The Layer also provides the client's part of any middleware. It is built at the first use, and stays. */
+/**
+ * Makes the atoms of a client. The Layer also provides the client's part of any middleware. It is built at the first use, and
+ * closed a few seconds after the last.
+ */
 export const make = <R, E>(layer: Layer.Layer<R | ReplicatedClient, E>): Atoms<R | ReplicatedClient, E> => {
-  const runtime: Runtime<R, E> = Atom.keepAlive(Atom.context()(Layer.provideMerge(Layer.fresh(layerShared), layer)))
-  const live: Atoms<R | ReplicatedClient, E>["live"] = (query) => {
-    const atom = Atom.readable(follow(runtime, query, (): object => atom))
-    made.add(atom)
-    return atom
-  }
+  const whole = Layer.provideMerge(Layer.fresh(Shared.layer), layer)
+  const runtime: Runtime<R, E> = Atom.setIdleTTL(Atom.context()(whole), idleTime)
   return {
-    live,
+    live: (query) => {
+      const atom = Atom.readable(follow(runtime, query, (): object => atom))
+      return derived(atom)
+    },
     pages: (query, options) => {
       const read = follow(runtime, Live.pages(query, options), (): object => atom)
       const atom: Atom.Writable<ReturnType<typeof read>, void> = Atom.writable(read, (context) => {
         const result = context.get(atom)
         if (AsyncResult.isSuccess(result)) Effect.runFork(result.value.loadMore)
       })
-      made.add(atom)
-      return atom
+      return derived(atom)
     },
     call: (call, options = {}) => {
       checkOptions("Atoms.call", options, { optimistic: "function" })
-      const run = Effect.fnUntraced(function* (argument: Parameters<typeof call>[0]) {
-        const [{ display, scope }, updates] = [yield* Shared, updatesOf(options, argument)]
-        const own = Effect.suspend(() => call(argument))
-        const whole = updates.length === 0 ? Effect.tap(own, display.caughtUp) : display.during(updates, own)
-        return yield* Fiber.join(yield* Effect.forkIn(whole, scope, { startImmediately: true }))
-      })
-      return runtime.fn(run)
+      const run = Effect.fnUntraced(
+        function* (argument: Parameters<typeof call>[0], registry: AtomRegistry.AtomRegistry) {
+          yield* AtomRegistry.mount(registry, runtime)
+          const context = yield* AtomRegistry.getResult(registry, runtime)
+          const own = Effect.provideContext(Effect.suspend(() => call(argument)), context)
+          return yield* Context.get(context, Shared.Shared).call(updatesOf(options, argument), own)
+        },
+        Effect.scoped,
+      )
+      return atomOfCalls(runtime, run)
     },
     outage: Atom.map(runtime.atom(outages), AsyncResult.getOrElse(() => undefined)),
   }

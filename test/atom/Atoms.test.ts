@@ -1,9 +1,9 @@
 /** The atoms of a client whose replica is in this process. */
-import { Deferred, Effect, Layer, Schema, Stream } from "effect"
+import { Deferred, Effect, identity, Layer, Option, Schema, Stream } from "effect"
 import { AsyncResult, Atom, AtomRegistry } from "effect/reactivity"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { expect, it, onTestFinished, vi } from "vitest"
-import { NodeId, ReadOnly, ReplicatedClient, ReplicatedService, Table } from "@synod/synod"
+import { Live, NodeId, ReadOnly, ReplicatedClient, ReplicatedService, Table } from "@synod/synod"
 import { Atoms } from "@synod/synod/atom"
 import { ReplicatedLog } from "../../src/protocols/mod.ts"
 import { Replica } from "../../src/replicated/mod.ts"
@@ -15,7 +15,10 @@ const Cards = Table.schema(Card, { key: ({ text }) => text, indexes: { list: ({ 
 const Board = ReplicatedService.make("Board", {
   rpcs: RpcGroup.make(
     Rpc.make("Set", { payload: Card, error: Rude }),
-    Rpc.make("List", { payload: { list: Schema.String }, success: Schema.String }).annotate(ReadOnly, true),
+    Rpc.make("List", { payload: { list: Schema.String }, success: Schema.String, error: Rude }).annotate(
+      ReadOnly,
+      true,
+    ),
     Rpc.make("Page", { payload: Table.Paging, success: Table.Page(Card) }).annotate(ReadOnly, true),
   ),
   state: Cards,
@@ -24,7 +27,9 @@ const Board = ReplicatedService.make("Board", {
     Set: (cards, card) =>
       card.text === "!" ? Effect.fail(new Rude()) : Effect.succeed([Table.set(cards, card), undefined]),
     List: (cards, { list }) =>
-      Effect.succeed([cards, [...Table.keys(cards, { index: "list", equals: list })].join("")]),
+      Table.has(cards, `close ${list}`)
+        ? Effect.fail(new Rude())
+        : Effect.succeed([cards, [...Table.keys(cards, { index: "list", equals: list })].join("")]),
     Page: (cards, paging) => Effect.succeed([cards, Table.page(cards, paging)]),
   },
 })
@@ -90,8 +95,8 @@ it("an answer that includes a call waits for that call's end", async () => {
     optimistic: (card, update) => update(todo, (cards) => cards + card),
   })
   const running = run(slow, "a")
-  await run(synod.call(set), "b")
-  Deferred.doneUnsafe(answered, Effect.void)
+  const answer = Effect.andThen(Live.caughtUp, Deferred.succeed(answered, undefined))
+  await run(synod.call((card: string) => Effect.andThen(set(card), answer)), "b")
   await running
   expect(seen).toEqual(["?", "", "a", "ab"])
 })
@@ -173,4 +178,88 @@ it("an optimistic update that throws is logged and left out, and the atoms go on
   await run(synod.call(set), "b")
   expect(registry.get(todo)).toMatchObject({ value: "ab", waiting: false })
   expect(logged.mock.calls.join()).toContain("an optimistic update has thrown")
+})
+
+it.each([["plain", false], ["kept alive", true]] as const)(
+  "overlapping calls of a %s atom each get their own result, also if the last ends first",
+  async (_, isKept) => {
+    const pipe: typeof Atom.keepAlive = isKept ? Atom.keepAlive : identity
+    const { registry, run, synod } = start()
+    const lastHasEnded = Deferred.makeUnsafe<void>()
+    const add = pipe(
+      synod.call((card: string) =>
+        card === "c"
+          ? Effect.as(Effect.andThen(set(card), Deferred.succeed(lastHasEnded, undefined)), card)
+          : Effect.as(Effect.andThen(Deferred.await(lastHasEnded), set(card)), card)
+      ),
+    )
+    registry.mount(add)
+    const exits = await Promise.all([..."a!c"].map((card) => run(add, card)))
+    expect(exits.map(String)).toEqual(['Success("a")', expect.stringMatching(/^Failure.*Rude/), 'Success("c")'])
+    expect(registry.get(add)).toMatchObject({ value: "c", waiting: false })
+  },
+)
+
+it("a call goes on if its atom is reset, and its result is not shown", async () => {
+  const { loaded, registry, run, synod, todo, watch } = start()
+  const add = synod.call(set, { optimistic: (card, update) => update(todo, (cards) => cards + card) })
+  watch(todo)
+  watch(add)
+  await loaded(todo)
+  registry.set(add, "a")
+  registry.set(add, Atom.Reset)
+  await run(synod.call(set, { optimistic: (_, update) => update(todo, identity) }), "b")
+  expect([registry.get(add), registry.get(todo)]).toMatchObject([{ _tag: "Initial", waiting: false }, { value: "ab" }])
+})
+
+it.each(
+  [
+    ["keepAlive", Atom.keepAlive],
+    ["setIdleTTL", Atom.setIdleTTL("1 minute")],
+    ["withLabel", Atom.withLabel("cards")],
+  ] as const,
+)("pages that are piped through %s load more, follow the list, and take updates", async (_, pipe) => {
+  const { loaded, registry, run, synod, watch } = start()
+  for (const card of "xyz") await run(synod.call(set), card)
+  const pages = pipe(synod.pages(Board.live.Page, { size: 1 }))
+  const shown = () => AsyncResult.getOrThrow(registry.get(pages)).rows.map((row) => row.text).join("")
+  watch(pages)
+  await loaded(pages)
+  registry.set(pages, undefined)
+  await run(synod.call(set), "b")
+  expect(shown()).toBe("bxy")
+  const add = synod.call(set, {
+    optimistic: (text, update) => update(pages, (all) => ({ ...all, rows: [{ text, list: "todo" }, ...all.rows] })),
+  })
+  registry.set(add, "a")
+  expect(shown()).toBe("abxy")
+})
+
+it("an atom that fails keeps no earlier value", async () => {
+  const { loaded, registry, run, synod, todo, watch } = start()
+  const add = synod.call((card: string) => Effect.as(set(card), card))
+  watch(todo)
+  watch(add)
+  await loaded(todo)
+  for (const card of ["secret", "close todo", "!"]) await run(add, card)
+  const kept = { _tag: "Failure", previousSuccess: Option.none() }
+  expect([registry.get(todo), registry.get(add)]).toMatchObject([kept, kept])
+})
+
+it("the client closes after the last use of its atoms, although the registry stays", async () => {
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "Date"] })
+  onTestFinished(() => void vi.useRealTimers())
+  let open = 0
+  const counted = Effect.acquireRelease(Effect.sync(() => open++), () => Effect.sync(() => open--))
+  const todo = Atoms.make(Layer.merge(layer, Layer.effectDiscard(counted))).live(Board.live.List({ list: "todo" }))
+  const { registry } = start()
+  const unmount = registry.mount(todo)
+  await vi.waitFor(() => expect(registry.get(todo)._tag).toBe("Success"))
+  await vi.advanceTimersByTimeAsync(5000)
+  expect(open).toBe(1)
+  unmount()
+  await vi.waitFor(async () => {
+    await vi.advanceTimersByTimeAsync(5000)
+    expect(open).toBe(0)
+  })
 })

@@ -74,3 +74,11 @@ test("an update stays until its atom is back, if the partition goes down right a
   yield* Effect.andThen(at(1, restartAll), Effect.sleep("8 seconds"))
   expect([seen[fourth], isWaiting(fourth), yield* balanceOf(fourth)]).toEqual([[0, 1, 2], false, 2])
 })
+
+test("a call for that partition holds up later calls of other actors for two seconds", function* () {
+  const { click, isWaiting } = yield* page
+  yield* at(1, crashAll)
+  for (const key of [fourth, fourth, first]) click(key)
+  yield* Effect.sleep(4500)
+  expect([yield* balanceOf(first), isWaiting(first), isWaiting(fourth)]).toEqual([1, false, true])
+})

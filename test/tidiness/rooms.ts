@@ -106,9 +106,10 @@ export const rooms: ReadonlyArray<Room> = [
   room("replicated/client", ["tokens", "replicated/machine", "replicated/wire", ...contracts, "modules of Node"]),
   room("replicated/server", ["replicated/replica", "replicated/wire", ...contracts]),
   room("replicated", wings),
+  room("client/optimistic", []),
   // Only types come from the wire. A test bundles the entry, and finds neither Effect nor a node's code in it.
   room("client", ["tokens", "replicated/wire"]),
-  room("atom", ["replicated/client", "model"]),
+  room("atom", ["client/optimistic", "replicated/client", "model"]),
   room("partitions", ["replicated", ...wings, ...protocols, "encodings", "closures"]),
   room("services", [...services, ...protocols, "encodings"]),
   room("actors", [

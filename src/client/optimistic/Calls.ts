@@ -1,0 +1,112 @@
+/**
+ * Says when the calls of a page go out, and when they have ended. Atoms and React's hooks both rest on it, so it knows neither.
+ *
+ * A call with optimistic updates holds back all answers, so such calls take turns, and the page moves on between them. A call
+ * that takes long loses its turn. From then on it holds up only the queries that it updates, and later calls that update those.
+ *
+ * @module
+ */
+import { CatchUp, maxWaitMs, type Source } from "./CatchUp.ts"
+import type { Display, Pending, Update } from "./Display.ts"
+
+/** A call whose updates are on display. */
+export interface Call {
+  /** Calls back when it is time to send the call. */
+  readonly whenDue: (send: () => void) => void
+  /** Notes that the call has succeeded, and calls back once the page shows it. */
+  readonly succeed: (then: () => void) => void
+  /** Takes back the updates. */
+  readonly fail: () => void
+}
+
+/** A call with updates, until it has ended. */
+interface Queued<Query, Answer> {
+  readonly updates: ReadonlyArray<Pending<Query, Answer>>
+  readonly send: () => void
+  isSent: boolean
+}
+
+/** The calls of one page. */
+export class Calls<Query, Answer> {
+  /** By their updates, the oldest first. */
+  private readonly queue = new Map<Queued<Query, Answer>["updates"], Queued<Query, Answer>>()
+  /** The call that holds back all answers. */
+  private turn: { readonly call: Queued<Query, Answer>; readonly cancelTimer: () => void } | undefined
+  private readonly catchUp: CatchUp<Query>
+  private readonly display: Display<Query, Answer>
+  private readonly source: Source<Query>
+
+  constructor(display: Display<Query, Answer>, source: Source<Query>) {
+    this.catchUp = new CatchUp(source)
+    this.display = display
+    this.source = source
+  }
+
+  /** Shows the updates of a call at once. They stay until the answers include the call, or it has failed. */
+  begin(given: ReadonlyArray<Update<Query, Answer>>): Call {
+    const updates = given.map((update): Pending<Query, Answer> => ({ ...update, stage: "unsent" }))
+    this.display.add(updates)
+    return {
+      whenDue: (send) => {
+        if (updates.length === 0) return send()
+        this.queue.set(updates, { updates, send, isSent: false })
+        this.sendNext()
+      },
+      succeed: (then) =>
+        this.catchUp.wait(this.display.queries, (late) => {
+          for (const update of updates) this.settle(update, late)
+          this.leave(updates, then)
+        }),
+      fail: () => {
+        this.display.remove(updates)
+        this.leave(updates, () => {})
+      },
+    }
+  }
+
+  /** The update of a query that is late stays until that is back. */
+  private settle(update: Pending<Query, Answer>, late: ReadonlySet<Query>): void {
+    if (!late.has(update.query)) return void (update.stage = "included")
+    this.source.whenCurrent(new Set([update.query]), () => {
+      update.stage = "included"
+      this.display.show()
+    })
+  }
+
+  private leave(updates: Queued<Query, Answer>["updates"], whenShown: () => void): void {
+    this.queue.delete(updates)
+    if (this.turn?.call.updates === updates) this.endTurn()
+    this.display.whenShown(whenShown)
+    this.sendNext()
+  }
+
+  private endTurn(): void {
+    this.turn?.cancelTimer()
+    this.turn = undefined
+    this.display.release()
+  }
+
+  private sendNext(): void {
+    const call = this.turn === undefined ? this.next() : undefined
+    if (call === undefined) return
+    const cancelTimer = this.source.after(maxWaitMs, () => {
+      this.endTurn()
+      this.sendNext()
+    })
+    this.turn = { call, cancelTimer }
+    call.isSent = true
+    this.display.holdAll()
+    for (const update of call.updates) update.stage = "sent"
+    call.send()
+  }
+
+  /** The oldest unsent call that shares no query with an earlier one. */
+  private next(): Queued<Query, Answer> | undefined {
+    const taken = new Set<Query>()
+    for (const call of this.queue.values()) {
+      if (!call.isSent && !call.updates.some(({ query }) => taken.has(query))) return call
+      for (const { query } of call.updates) taken.add(query)
+    }
+    return undefined
+  }
+}
