@@ -14,6 +14,7 @@ import * as Live from "../replicated/client/live/Live.ts"
 import { Reader } from "../replicated/client/live/readers.ts"
 import { liveQueries } from "../replicated/client/live/sources.ts"
 import { ReplicatedClient } from "../replicated/client/ReplicatedClient.ts"
+import * as SignIn from "../replicated/client/SignIn.ts"
 import * as Shared from "./Shared.ts"
 import { atomOfCalls } from "./results.ts"
 
@@ -71,6 +72,7 @@ const derived = <A, Runner extends Atom.Atom<A>>(runner: Runner & Atom.Atom<A>) 
 /** Runs a stream for as long as an atom is in use. Unlike Effect's atom of a stream, it does not mark answers as `waiting`. */
 const follow = <A, E, R, LayerError>(
   runtime: Runtime<R, LayerError>,
+  user: Atom.Atom<unknown>,
   stream: Stream.Stream<A, E, R | ReplicatedClient>,
   atom: () => object,
 ) =>
@@ -80,6 +82,8 @@ const follow = <A, E, R, LayerError>(
   const previous = get.self<AsyncResult.AsyncResult<A, E | LayerError>>()
   const first = AsyncResult.waitingFrom(previous)
   if (built._tag === "Initial") return first
+  // Each user has a query of their own.
+  get(user)
   const shared = Context.get(built.value, Shared.Shared)
   const answer = (result: typeof first) => Effect.sync(() => shared.answer(atom(), result))
   // A value that is waiting may have updates on top, which must not be applied twice.
@@ -112,6 +116,11 @@ const updatesOf = <Argument>({ optimistic }: CallOptions<Argument>, argument: Ar
   return updates
 }
 
+const newUsers: Stream.Stream<number, never, ReplicatedClient | Shared.Shared> = Stream.tap(
+  Stream.drop(SignIn.users, 1),
+  () => Shared.Shared.useSync(({ changeUser }) => changeUser()),
+)
+
 const outages: Stream.Stream<string | undefined, never, ReplicatedClient> = Stream.unwrap(
   Effect.zipWith(
     ReplicatedClient,
@@ -127,13 +136,14 @@ const outages: Stream.Stream<string | undefined, never, ReplicatedClient> = Stre
 export const make = <R, E>(layer: Layer.Layer<R | ReplicatedClient, E>): Atoms<R | ReplicatedClient, E> => {
   const whole = Layer.provideMerge(Layer.fresh(Shared.layer), layer)
   const runtime: Runtime<R, E> = Atom.setIdleTTL(Atom.context()(whole), idleTime)
+  const user = Atom.map(runtime.atom(newUsers), AsyncResult.getOrElse(() => undefined))
   return {
     live: (query) => {
-      const atom = Atom.readable(follow(runtime, query, (): object => atom))
+      const atom = Atom.readable(follow(runtime, user, query, (): object => atom))
       return derived(atom)
     },
     pages: (query, options) => {
-      const read = follow(runtime, Live.pages(query, options), (): object => atom)
+      const read = follow(runtime, user, Live.pages(query, options), (): object => atom)
       const atom: Atom.Writable<ReturnType<typeof read>, void> = Atom.writable(read, (context) => {
         const result = context.get(atom)
         if (AsyncResult.isSuccess(result)) Effect.runFork(result.value.loadMore)
@@ -151,7 +161,7 @@ export const make = <R, E>(layer: Layer.Layer<R | ReplicatedClient, E>): Atoms<R
         },
         Effect.scoped,
       )
-      return atomOfCalls(runtime, run)
+      return atomOfCalls(user, run)
     },
     outage: Atom.map(runtime.atom(outages), AsyncResult.getOrElse(() => undefined)),
   }

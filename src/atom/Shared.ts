@@ -6,7 +6,7 @@
 import { Context, Effect, Fiber, FiberSet, Layer } from "effect"
 import * as AsyncResult from "effect/reactivity/AsyncResult"
 import * as Atom from "effect/reactivity/Atom"
-import { Calls } from "../client/optimistic/Calls.ts"
+import { type Call, Calls } from "../client/optimistic/Calls.ts"
 import { Display, type Update } from "../client/optimistic/Display.ts"
 import { caughtUp } from "../replicated/client/live/Live.ts"
 import { IsAwaited } from "../replicated/client/live/readers.ts"
@@ -25,10 +25,15 @@ export class Shared extends Context.Service<Shared, {
     updates: ReadonlyArray<Update<object, Result>>,
     call: Effect.Effect<A, E, R>,
   ) => Effect.Effect<A, E, R>
+  /** Empties the atoms, and interrupts the calls that wait for their turn. */
+  readonly changeUser: () => void
 }>()("@synod/synod/atom/Shared") {}
 
-const until = (wait: (then: () => void) => void): Effect.Effect<void> =>
-  Effect.callback((resume) => wait(() => resume(Effect.void)))
+const inTurn = <A, E, R>({ fail, succeed, whenDue }: Call, call: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
+  Effect.callback<A, E, R>((resume) => whenDue((isWanted) => resume(isWanted ? call : Effect.interrupt))).pipe(
+    Effect.onError(() => Effect.sync(fail)),
+    Effect.tap(Effect.callback<void>((resume) => succeed(() => resume(Effect.void)))),
+  )
 
 const make = Effect.gen(function* () {
   const scope = yield* Effect.scope
@@ -63,16 +68,14 @@ const make = Effect.gen(function* () {
     },
     answer: (atom, result) => display.answer(atom, result),
     call: (updates, call) =>
-      Effect.suspend(() => {
-        const { fail, succeed, whenDue } = calls.begin(updates)
-        return until(whenDue).pipe(
-          Effect.andThen(call),
-          Effect.onError(() => Effect.sync(fail)),
-          Effect.tap(until(succeed)),
-          Effect.forkIn(scope, { startImmediately: true }),
-          Effect.flatMap(Fiber.join),
-        )
-      }),
+      Effect.suspend(() => inTurn(calls.begin(updates), call)).pipe(
+        Effect.forkIn(scope, { startImmediately: true }),
+        Effect.flatMap(Fiber.join),
+      ),
+    changeUser: () => {
+      calls.changeUser()
+      Atom.batch(() => setters.forEach((set) => set(AsyncResult.initial(true))))
+    },
   })
 })
 

@@ -48,17 +48,18 @@ class Results<A, E> {
   }
 }
 
-/** Makes the atom of a call. While it is in use, so is `needed`. */
+/** Makes the atom of a call. It forgets its last result when `user` changes. */
 export const atomOfCalls = <Argument, A, E>(
-  needed: Atom.Atom<unknown>,
+  user: Atom.Atom<unknown>,
   call: (argument: Argument, registry: AtomRegistry) => Effect.Effect<A, E>,
 ): Atom.AtomResultFn<Argument, A, E> => {
   type Result = AsyncResult.AsyncResult<A, E>
   const resultsAtom = Atom.readable(({ registry }) => new Results<A, E>(registry))
   const read = (get: Atom.AtomContext): Result => {
-    get.mount(needed)
+    const shown = () => Option.getOrElse(get.self<Result>(), () => AsyncResult.initial<A, E>())
+    get.subscribe(user, () => get.setSelf(AsyncResult.initial(shown().waiting)))
     get(resultsAtom)
-    return Option.getOrElse(get.self<Result>(), () => AsyncResult.initial())
+    return shown()
   }
   // `Atom.keepAlive` and its like copy an atom, so `this` is the one that has been set.
   return Atom.writable(read, function (this: Atom.Atom<Result>, context, argument) {

@@ -1,5 +1,5 @@
 /** The atoms of a client whose replica is in this process. */
-import { Deferred, Effect, identity, Layer, Option, Schema, Stream } from "effect"
+import { Deferred, Effect, Exit, identity, Layer, Option, Schema, Stream, SubscriptionRef } from "effect"
 import { AsyncResult, Atom, AtomRegistry } from "effect/reactivity"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { expect, it, onTestFinished, vi } from "vitest"
@@ -41,8 +41,8 @@ const layer = Layer.unwrap(Effect.map(Replica, (a) => ReplicatedClient.layerMemo
 )
 const set = (text: string, list = "todo") => Effect.flatMap(Board.client, ({ Set }) => Set({ text, list }))
 
-const start = () => {
-  const [synod, registry] = [Atoms.make(layer), AtomRegistry.make()]
+const start = (client = layer) => {
+  const [synod, registry] = [Atoms.make(client), AtomRegistry.make()]
   onTestFinished(() => registry.dispose())
   /** Every value that an atom shows, in a list that grows. */
   const watch = <A>(atom: Atom.Atom<A>) => {
@@ -262,4 +262,28 @@ it("the client closes after the last use of its atoms, although the registry sta
     await vi.advanceTimersByTimeAsync(5000)
     expect(open).toBe(0)
   })
+})
+
+it("a new user finds no answer, update or result of the last, and a failed atom starts again", async () => {
+  const users = Effect.runSync(SubscriptionRef.make(0))
+  const signIn = { refresh: SubscriptionRef.update(users, (user) => user + 1), users: SubscriptionRef.changes(users) }
+  const withUsers = Layer.effect(ReplicatedClient, Effect.map(ReplicatedClient, (client) => ({ ...client, signIn })))
+  const { done, loaded, registry, run, synod, todo, watch } = start(Layer.provide(withUsers, layer))
+  const add = synod.call(set, { optimistic: (card, update) => update(todo, (cards) => cards + card) })
+  const stuck = synod.call(() => Effect.never, { optimistic: (_, update) => update(todo, (cards) => cards + "?") })
+  const close = synod.call(() => Effect.as(set("close done", "closed"), "closed"))
+  const seen = watch(Atom.map(todo, AsyncResult.getOrElse(() => "loading")))
+  const ofDone = watch(Atom.map(done, ({ _tag }) => _tag))
+  watch(close)
+  await loaded(todo)
+  await run(add, "a")
+  await run(close, undefined)
+  registry.set(stuck, undefined)
+  const unsent = run(add, "b")
+  await Effect.runPromise(signIn.refresh)
+  expect(Exit.hasInterrupts(await unsent)).toBe(true)
+  await run(synod.call(set), "c")
+  expect(seen.slice(0, 6)).toEqual(["loading", "", "a", "a?", "a?b", "loading"])
+  expect([seen.at(-1), ofDone.slice(-3)]).toEqual(["ac", ["Failure", "Initial", "Failure"]])
+  expect(registry.get(close)._tag).toBe("Initial")
 })

@@ -11,8 +11,8 @@ import type { Display, Pending, Update } from "./Display.ts"
 
 /** A call whose updates are on display. */
 export interface Call {
-  /** Calls back when it is time to send the call. */
-  readonly whenDue: (send: () => void) => void
+  /** Calls back when it is time to send the call, or when it must not be sent any more. */
+  readonly whenDue: (then: (isWanted: boolean) => void) => void
   /** Notes that the call has succeeded, and calls back once the page shows it. */
   readonly succeed: (then: () => void) => void
   /** Takes back the updates. */
@@ -22,7 +22,7 @@ export interface Call {
 /** A call with updates, until it has ended. */
 interface Queued<Query, Answer> {
   readonly updates: ReadonlyArray<Pending<Query, Answer>>
-  readonly send: () => void
+  readonly onDue: (isWanted: boolean) => void
   isSent: boolean
 }
 
@@ -47,9 +47,9 @@ export class Calls<Query, Answer> {
     const updates = given.map((update): Pending<Query, Answer> => ({ ...update, stage: "unsent" }))
     this.display.add(updates)
     return {
-      whenDue: (send) => {
-        if (updates.length === 0) return send()
-        this.queue.set(updates, { updates, send, isSent: false })
+      whenDue: (onDue) => {
+        if (updates.length === 0) return onDue(true)
+        this.queue.set(updates, { updates, onDue, isSent: false })
         this.sendNext()
       },
       succeed: (then) =>
@@ -62,6 +62,15 @@ export class Calls<Query, Answer> {
         this.leave(updates, () => {})
       },
     }
+  }
+
+  /** Drops all that the last user has seen, and the calls that would otherwise go out as the next user's. */
+  changeUser(): void {
+    const unsent = [...this.queue.values()].filter(({ isSent }) => !isSent)
+    this.queue.clear()
+    this.display.clear()
+    this.endTurn()
+    for (const { onDue } of unsent) onDue(false)
   }
 
   /** The update of a query that is late stays until that is back. */
@@ -97,7 +106,7 @@ export class Calls<Query, Answer> {
     call.isSent = true
     this.display.holdAll()
     for (const update of call.updates) update.stage = "sent"
-    call.send()
+    call.onDue(true)
   }
 
   /** The oldest unsent call that shares no query with an earlier one. */

@@ -73,6 +73,18 @@ export class Display<Query, Answer> {
     this.held.set(query, answer)
   }
 
+  /** Whether the latest answer to this query could be shown as it is. */
+  isFree(query: Query): boolean {
+    return this.pause === undefined && !this.updates.values().some((update) => update.query === query)
+  }
+
+  /** Forgets all answers and updates, and draws nothing. */
+  clear(): void {
+    for (const query of this.answers.keys()) this.answers.set(query, undefined)
+    this.held.clear()
+    this.updates.clear()
+  }
+
   /** Shows updates at once. */
   add(updates: ReadonlyArray<Pending<Query, Answer>>): void {
     for (const update of updates) this.updates.add(update)
