@@ -73,3 +73,12 @@ export const maxArchives = 8
 
 /** A node forgets an archive whose follower has been silent for a day. */
 export const maxArchiveSilenceMs = 86_400_000
+
+/** The longest file that a route's answer is compressed for. */
+export const maxCompressedFileBytes = 16 * 2 ** 20
+
+/** How much memory the compressed files of the open routes may take, and as much for the guarded ones. */
+export const maxCompressedFilesBytes = 32 * 2 ** 20
+
+/** The longest HTML file whose ETag is a hash of its content. */
+export const maxHashedPageBytes = 2 ** 20

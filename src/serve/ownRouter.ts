@@ -17,6 +17,7 @@ import { HttpServerRequest } from "effect/http/HttpServerRequest"
 import { messageOf } from "../internal/messageOf.ts"
 import type { ReplicatedClient } from "../replicated/mod.ts"
 import type { Application, DeferredClient, Routes } from "./Application.ts"
+import { makeFiles } from "./files/Files.ts"
 import { isReserved, type OwnRoute, type OwnRoutes, reserved } from "./network/routes.ts"
 
 const platform = Layer.mergeAll(HttpPlatform.layer, NodePath.layer, Etag.layerWeak).pipe(
@@ -59,14 +60,19 @@ const RemoteAddress = Context.Reference<Option.Option<string>>("@synod/synod/ser
 export const buildRoutes = Effect.fnUntraced(function* (routes: Routes) {
   const addresses: Array<Address> = []
   const router = yield* HttpRouter.make
-  const services = Context.merge(yield* Effect.context<ReplicatedClient>(), yield* Layer.build(platform))
+  const plain = yield* Layer.build(platform)
+  const files = yield* Effect.provideContext(makeFiles, plain)
+  const services = Context.merge(
+    yield* Effect.context<ReplicatedClient>(),
+    Context.add(plain, HttpPlatform.HttpPlatform, files.platform),
+  )
   // `HttpRouter.Request` only marks what the handlers need, and they get it below.
   const layer = Layer.fresh(routes) as Layer.Layer<never, unknown, HttpRouter.HttpRouter>
   const provided = yield* Layer.build(layer).pipe(
     Effect.provideService(HttpRouter.HttpRouter, reporting(router, (address) => addresses.push(address))),
     Effect.provideContext(services),
   )
-  const routed = Effect.tapCause(router.asHttpEffect(), logFailure)
+  const routed = Effect.tapCause(Effect.flatMap(router.asHttpEffect(), files.compress), logFailure)
   const answer = Effect.flatMap(
     RemoteAddress,
     (remoteAddress) => Effect.updateService(routed, HttpServerRequest, (request) => request.modify({ remoteAddress })),
