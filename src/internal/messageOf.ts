@@ -5,6 +5,7 @@
  */
 import { Cause, Formatter, Result } from "effect"
 import { trimmedCause } from "./trimmed.ts"
+import { problemWithVariable } from "./variables.ts"
 
 export const unprintable = "its error cannot be printed; look for a getter or a toJSON that throws"
 
@@ -19,6 +20,8 @@ const messageIn = ({ message }: { readonly message: unknown }): string =>
 export const messageOf = (thrown: unknown): string =>
   orUnprintable(() => {
     if (thrown instanceof Error) return messageIn(thrown)
+    const ofVariable = problemWithVariable(thrown)
+    if (ofVariable !== undefined) return ofVariable
     if (typeof thrown !== "object" || thrown === null || typeof thrown.toString === "function") return String(thrown)
     // Vitest copies an error's cause into an object without a prototype.
     return String("message" in thrown ? thrown.message : {})
@@ -26,8 +29,19 @@ export const messageOf = (thrown: unknown): string =>
 
 /** The message of an `Error`. Any other value is shown with its fields. */
 export const textOfDefect = (defect: unknown): string =>
-  orUnprintable(() => defect instanceof Error ? messageIn(defect) : Formatter.format(defect))
+  orUnprintable(() =>
+    defect instanceof Error ? messageIn(defect) : problemWithVariable(defect) ?? Formatter.format(defect)
+  )
+
+/** A cause that is quick to print, and names a missing variable plainly. */
+export const printable = (cause: Cause.Cause<unknown>): Cause.Cause<unknown> =>
+  Cause.fromReasons(
+    trimmedCause(cause).reasons.map((reason) => {
+      if (Cause.isInterruptReason(reason)) return reason
+      const message = problemWithVariable(Cause.isFailReason(reason) ? reason.error : reason.defect)
+      return message === undefined ? reason : Cause.makeDieReason({ name: "ConfigError", message })
+    }),
+  )
 
 /** A cause with its stacks. */
-export const textOfCause = (cause: Cause.Cause<unknown>): string =>
-  orUnprintable(() => Cause.pretty(trimmedCause(cause)))
+export const textOfCause = (cause: Cause.Cause<unknown>): string => orUnprintable(() => Cause.pretty(printable(cause)))

@@ -4,8 +4,7 @@
  * @module
  */
 import { Cause, Formatter, Record } from "effect"
-import { messageOf, orUnprintable } from "../../internal/messageOf.ts"
-import { trimmedCause } from "../../internal/trimmed.ts"
+import { messageOf, orUnprintable, printable } from "../../internal/messageOf.ts"
 import { keptError } from "../keptError.ts"
 
 /** A tagged error often has no message. Its fields say what went wrong then. */
@@ -26,4 +25,4 @@ const withCauses = (error: unknown, depth = 4): string => {
 const textOf = (error: Error): string => error.name === "UnknownError" ? withCauses(error) : ownTextOf(error)
 
 export const reasonOf = (cause: Cause.Cause<unknown>): string =>
-  keptError(orUnprintable(() => Cause.prettyErrors(trimmedCause(cause)).map(textOf).join("; ")))
+  keptError(orUnprintable(() => Cause.prettyErrors(printable(cause)).map(textOf).join("; ")))
