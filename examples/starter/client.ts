@@ -1,7 +1,12 @@
 /** A client of the cluster that `main.ts dev` or `main.ts start` runs. Set SYNOD_NODES to reach other nodes, and SYNOD_TOKEN if they need one. */
+import { existsSync } from "node:fs"
+import process from "node:process"
 import { Config, Console, Effect } from "effect"
 import { WebSocketClient } from "@synod/synod"
 import { Stock } from "./service.ts"
+
+// `dev` takes the nodes' token from this file too.
+if (existsSync(".env")) process.loadEnvFile()
 
 const visit = Effect.gen(function* () {
   const chairs = (yield* Stock.client)("chair")

@@ -24,9 +24,12 @@ import type { Subject } from "../testing/campaign/mod.ts"
 import { flushOutput, logUnreported, skipTeardown } from "./command/exit.ts"
 import * as Modules from "./command/modules.ts"
 import * as ServeLine from "./command/ServeLine.ts"
+import { loadIfDev } from "./dev/dotEnv.ts"
 import { Extensions } from "./Extensions.ts"
 import { problemWithArguments } from "./garbled.ts"
 import * as Self from "./self.ts"
+
+loadIfDev()
 
 const allCommands = lazy<typeof import("./command.ts")>(() => import("./command.ts" satisfies string))
 

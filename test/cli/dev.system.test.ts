@@ -1,6 +1,6 @@
 /** `dev` with real processes, while its program is edited. */
 import { spawn } from "node:child_process"
-import { readFileSync, renameSync, writeFileSync } from "node:fs"
+import { mkdirSync, readFileSync, renameSync, symlinkSync, writeFileSync } from "node:fs"
 import process from "node:process"
 import { expect, it } from "vitest"
 import { execute, follow, freePorts, running, temporaryDirectory } from "./program.ts"
@@ -15,22 +15,27 @@ const withMigration = original.replace("ReadOnly,", "Migration, ReadOnly,").repl
   ],`,
 )
 
-it("serves each edit with the same data, and keeps broken, unfit and unconfirmed code away from it", async () => {
-  const [cwd, port] = [temporaryDirectory(), freePorts()]
-  const program = `${cwd}/theatre.ts`
+/** Runs `dev` in a new project. */
+const begin = (cwd: string, program: string, ...words: ReadonlyArray<string>) => {
   const imports = { "@synod/synod": "jsr:@synod/synod", effect: "npm:effect@4.2.3" }
   writeFileSync(`${cwd}/deno.json`, JSON.stringify({ links: [process.cwd()], imports }))
-  writeFileSync(program, original)
-  const [command = "", ...args] = running(program, "dev", "--port", `${port}`)
-  const child = spawn(command, args, { cwd, env: { ...process.env, NO_COLOR: "1" } })
+  const [command = "", ...args] = running(program, "dev", ...words)
+  const child = spawn(command, args, { cwd, env: { ...process.env, NO_COLOR: "1", OF_SHELL: "shell" } })
   const dev = follow(child)
-
   /** Does something, and returns the output from then until it matches. */
   const after = (act: () => void, pattern: RegExp) => {
     const from = dev.lines.length
     act()
     return dev.shown((lines) => [lines.slice(from).join("\n")].find((text) => pattern.test(text)))
   }
+  return { after, child, command, dev }
+}
+
+it("serves each edit with the same data, and keeps broken, unfit and unconfirmed code away from it", async () => {
+  const [cwd, port] = [temporaryDirectory(), freePorts()]
+  const program = `${cwd}/theatre.ts`
+  writeFileSync(program, original)
+  const { after, child, command, dev } = begin(cwd, program, "--port", `${port}`)
   const save = (text: string) => () => writeFileSync(program, text)
   const saveByRename = (text: string) => () => {
     writeFileSync(`${program}~`, text)
@@ -69,4 +74,44 @@ it("serves each edit with the same data, and keeps broken, unfit and unconfirmed
     code: 0,
     out: expect.stringContaining("Theatre (2 rows)"),
   })
+})
+
+const withVariables = `
+import process from "node:process"
+import { Config, Effect, Layer } from "effect"
+import { main } from "@synod/synod/cli"
+import { word } from "./shared/word.ts"
+
+if (process.env.EARLY === undefined) throw new Error("EARLY is needed as the program loads")
+const say = Effect.flatMap(Config.String("LATE"), (late) => Effect.log(["says", word, late, process.env.OF_SHELL].join()))
+main({ routes: Layer.effectDiscard(say) })
+`
+
+it("reads .env, runs a command beside the node, and restarts only for what the program imports", async () => {
+  const [cwd, shared, port] = [temporaryDirectory(), temporaryDirectory(), freePorts()]
+  const save = (file: string, text: string) => () => writeFileSync(`${cwd}/${file}`, text)
+  symlinkSync(shared, `${cwd}/shared`)
+  mkdirSync(`${cwd}/page`)
+  save("main.ts", withVariables)()
+  save("shared/word.ts", "export const word = 'one'")()
+  save("page/App.tsx", "")()
+  const variables = "EARLY=1\nOF_SHELL=file\nSYNOD_TOKEN=a-token-that-is-long-enough\n"
+  save(".env", variables)()
+  const beside = `echo "beside: $SYNOD_URL, token: $SYNOD_TOKEN."; exec tail -f ${cwd}/page/App.tsx`
+  const { after, dev } = begin(cwd, `${cwd}/main.ts`, "--port", `${port}`, "--", "sh", "-c", beside)
+
+  await dev.printed(new RegExp(`beside: http://127.0.0.1:${port + 100}, token: \\.`))
+  await dev.printed(/the environment variable LATE is not set/)
+  expect(await after(save(".env", `${variables}LATE=late`), /leads/)).toContain("says,one,late,shell")
+  expect((await fetch(`http://127.0.0.1:${port + 100}/v1/kv`)).status).toBe(401)
+
+  save("page/App.tsx", "export const page = 2")()
+  const output = await after(save("shared/word.ts", "export const word = 'two'"), /says,two/)
+  expect(output.match(/^Edited: .*/gm)).toEqual(["Edited: shared/word.ts"])
+
+  await after(save("shared/word.ts", "export { word } from './new.ts'"), /restarts after the next edit/)
+  await after(save("shared/new.ts", "export const word = 'three'"), /says,three/)
+
+  expect(await dev.stop()).toBe(130)
+  expect((await execute("ps", ["-eww", "-o", "args="])).out).not.toContain(cwd)
 })

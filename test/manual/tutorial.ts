@@ -126,6 +126,7 @@ const deploy = async (reader: Reader, old: Running): Promise<void> => {
 /** Takes all steps after the first, which has made the project. */
 export const followTutorial = async (runtime: "Node" | "Deno", project: Project): Promise<void> => {
   const reader = new Reader(runtime, project)
+  await reader.type(step("1-make-a-project").commands.at(-1))
   const node = await takeBids(reader)
   await followAnAuction(reader)
   await testIt(reader)

@@ -81,10 +81,15 @@ const devFlags = {
 
 export const devCommand = Command.make(
   "dev",
-  devFlags,
-  (options) => runCommand(Effect.flatMap(Modules.dev, ({ dev }) => dev(options))),
+  {
+    ...devFlags,
+    command: argument("command", "A command to run beside the node, after --. SYNOD_URL tells it the node's address")
+      .pipe(Argument.variadic()),
+  },
+  ({ command, ...options }) => runCommand(Effect.flatMap(Modules.dev, ({ dev }) => dev(options, command))),
 ).pipe(
   Command.withDescription("Runs one node, restarts it after each edit, and says if the code no longer fits the data"),
+  Command.withExamples([{ command: "synod dev -- vite", description: "The node, and the server of a page" }]),
 )
 
 export const devNodeCommand = Command.make(

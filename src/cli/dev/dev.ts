@@ -4,16 +4,20 @@
  * @module
  */
 import { realpathSync } from "node:fs"
-import { join, relative } from "node:path"
+import { basename, join, relative } from "node:path"
 import process from "node:process"
 import { createInterface } from "node:readline"
 import { fileURLToPath } from "node:url"
-import { Console, Deferred, Effect, Exit, Option, Scope, Stream } from "effect"
+import { Array as Arr, Console, Deferred, Effect, Exit, FileSystem, Option, Result, Scope, Stream } from "effect"
 import { ChildProcess } from "effect/process"
 import { nodeVariables } from "../../internal/program.ts"
 import { printWords } from "../output.ts"
 import * as Self from "../self.ts"
-import { nextEdit, projectOf, stampsOf } from "./edits.ts"
+import { runCompanion } from "./companion.ts"
+import * as DotEnv from "./dotEnv.ts"
+import { nextEdit, nextEditIn, sourcesIn, stampsOf } from "./edits.ts"
+import * as Imports from "./imports.ts"
+import { envFilesOf, manifestsIn, projectOf } from "./project.ts"
 
 /** The flags of `dev`. */
 export interface Options {
@@ -31,18 +35,25 @@ export const exitCodes = { unfit: 65, mustAsk: 75 } as const
 
 const preload = new URL(`./preload${import.meta.url.slice(-3)}`, import.meta.url)
 
-/** Whether a waiting process has read this file already, as a part of Synod or to resolve imports. */
-const isPreloaded = (file: string): boolean =>
-  /\.jsonc?$/.test(file) || file.startsWith(fileURLToPath(new URL("../..", import.meta.url)))
+const synodDirectory = fileURLToPath(new URL("../..", import.meta.url))
+
+/** The files that a process reads at its start. */
+const configurationOf = (project: string): ReadonlyArray<string> => [...manifestsIn(project), ...envFilesOf(project)]
+
+/** Whether a waiting process has read this file already. */
+const isPreloaded = (project: string, file: string): boolean =>
+  configurationOf(project).includes(file) || file.startsWith(synodDirectory)
 
 /** Starts a process that waits before it loads the program. `run` lets it go on, and returns its code unless it is killed. */
-const prepare = Effect.fnUntraced(function* () {
+const prepare = Effect.fnUntraced(function* (variables: DotEnv.Variables) {
   const { args, command } = Self.command()
   const flag = `--${process.versions.deno === undefined ? "import" : "preload"}=${preload.href}`
-  const [scope, input] = [yield* Scope.fork(yield* Effect.scope), yield* Deferred.make<string>()]
+  const scope = yield* Scope.fork(yield* Effect.scope)
+  const input = yield* Deferred.make<string>()
+  const list = yield* Scope.provide((yield* FileSystem.FileSystem).makeTempFileScoped({ prefix: "synod-dev-" }), scope)
   const child = yield* ChildProcess.make(command, args.toSpliced(-1, 0, flag), {
-    extendEnv: true,
-    env: nodeVariables(),
+    extendEnv: false,
+    env: { ...variables, ...nodeVariables(variables), [Imports.listVariable]: list },
     stdin: Stream.encodeText(Stream.fromEffect(Deferred.await(input))),
     stdout: "inherit",
     stderr: "inherit",
@@ -54,8 +65,10 @@ const prepare = Effect.fnUntraced(function* () {
     const code = Effect.map(Effect.option(child.exitCode), Option.getOrUndefined)
     return Effect.andThen(Deferred.succeed(input, words.join("\0")), code)
   }
-  return { run, stop: Scope.close(scope, Exit.void) }
+  return { run, imports: () => Imports.read(list), stop: Scope.close(scope, Exit.void) }
 })
+
+type NodeProcess = Effect.Success<ReturnType<typeof prepare>>
 
 /** Waits for a whole word, since people press Enter just to space the output. */
 const yes = Effect.callback<"yes">((resume) => {
@@ -71,38 +84,81 @@ const yes = Effect.callback<"yes">((resume) => {
 const question = "The data is unchanged, and the node is stopped. A migration runs only once, so finish it first.\n" +
   "Then type yes and Enter to run it. (dev --migrate does not ask.)"
 
-/** Says why the node has ended. Returns only if the user allows a migration. */
-const explain = (code: number | undefined): Effect.Effect<"yes"> => {
-  if (code === exitCodes.mustAsk) return Effect.andThen(Console.log(question), yes)
-  if (code === exitCodes.unfit) return Effect.never
-  const how = code === undefined ? "was killed" : `ended with code ${code}`
-  return Effect.andThen(Console.log(`The program ${how}. It restarts after the next edit.`), Effect.never)
+/** Runs the node until it is due for a restart. Returns the edited files, or "yes" if the user allows a migration. */
+const runUntilEdit = Effect.fnUntraced(function* (node: NodeProcess, project: string, options: Options) {
+  const sources = stampsOf(sourcesIn(project))
+  const ofProgram = [Self.program(), ...configurationOf(project)]
+  // Only those who work on Synod itself edit its many files.
+  const mayBeEdited = (file: string) => !file.startsWith(synodDirectory) || file.startsWith(project)
+  const files = () => [...ofProgram, ...node.imports().filter(mayBeEdited)]
+  const stamps = new Map([...sources, ...stampsOf(ofProgram)])
+  const afterEnd = Effect.gen(function* () {
+    const code = yield* node.run(options)
+    if (code === exitCodes.mustAsk) return yield* Effect.andThen(Console.log(question), yes)
+    if (code === exitCodes.unfit) return yield* Effect.never
+    const how = code === undefined ? "was killed" : `ended with code ${code}`
+    yield* Console.log(`The program ${how}. It restarts after the next edit.`)
+    // A program that fails to load has not listed all of its imports.
+    return yield* nextEditIn(project, sources)
+  })
+  return yield* Effect.raceFirst(nextEdit({ files, stamps }), afterEnd)
+})
+
+const reportEdit = (project: string, files: ReadonlyArray<string>) => {
+  // Behind a link, one file may be listed under two paths.
+  const names = files.map((file) => relative(project, file))
+  const [first = "", ...more] = Arr.dedupeWith(names, (one, other) => basename(one) === basename(other))
+  const others = more.length > 0 ? ` and ${more.length} more` : ""
+  return printWords(({ part }) => `\nEdited: ${part(first)}${others}`)
 }
 
-/** Runs the node until this is interrupted. */
-export const dev = Effect.fnUntraced(function* (options: Options) {
-  const root = projectOf(realpathSync(Self.program()))
-  let stamps = yield* stampsOf(root)
-  const disk = join(options.directory, nodeName)
-  yield* Console.log(
-    `Starting one node at http://127.0.0.1:${options.port + 100}, with its data in ${disk}.\n` +
-      `It restarts after each edit in ${root}. Press Ctrl-C to stop.`,
-  )
-  let [node, isAllowed] = [yield* prepare(), false]
+/** The variables of `.env`. While that file is faulty, this says so and waits for its next edit. */
+const readVariables = Effect.fnUntraced(function* (project: string) {
+  const files = envFilesOf(project)
   while (true) {
-    const spare = yield* prepare()
-    const ended = node.run({ ...options, migrate: options.migrate || isAllowed })
-    const next = yield* Effect.raceFirst(
-      nextEdit(root, stamps),
-      Effect.flatMap(ended, explain),
-    )
-    isAllowed = next === "yes"
-    const edit = next === "yes" ? { files: [], stamps } : next
-    const [first, ...more] = edit.files.map((file) => relative(root, file))
-    const others = more.length > 0 ? ` and ${more.length} more` : ""
-    if (first !== undefined) yield* printWords(({ part }) => `\nEdited: ${part(first)}${others}`)
+    const stamps = stampsOf(files)
+    const read = DotEnv.read(project)
+    if (Result.isSuccess(read)) return read.success
+    yield* printWords([`${read.failure} The node starts after the next edit of that file.`])
+    yield* nextEdit({ files: () => files, stamps })
+  }
+})
+
+const keepRunning = Effect.fnUntraced(function* (project: string, inherited: DotEnv.Variables, options: Options) {
+  let variables = { ...yield* readVariables(project), ...inherited }
+  let node = yield* prepare(variables)
+  let migrate = options.migrate
+  while (true) {
+    const spare = yield* prepare(variables)
+    const next = yield* runUntilEdit(node, project, { ...options, migrate })
+    migrate = options.migrate || next === "yes"
+    if (next !== "yes") yield* reportEdit(project, next)
     yield* node.stop
-    stamps = edit.stamps
-    node = edit.files.some(isPreloaded) ? yield* Effect.andThen(spare.stop, prepare()) : spare
+    node = spare
+    if (next === "yes" || !next.some((file) => isPreloaded(project, file))) continue
+    yield* spare.stop
+    variables = { ...yield* readVariables(project), ...inherited }
+    node = yield* prepare(variables)
   }
 }, Effect.scoped)
+
+const greet = Effect.fnUntraced(function* (project: string, url: string, directory: string) {
+  yield* Console.log(`Starting one node at ${url}, with its data in ${join(directory, nodeName)}.`)
+  const file = DotEnv.find(project)
+  if (file !== undefined) {
+    const token = process.env.SYNOD_TOKEN === undefined ? "" : " Clients need SYNOD_TOKEN, unless an actor is open."
+    yield* Console.log(`It reads its variables from ${relative(".", file)}.${token}`)
+  }
+  yield* Console.log("It restarts after each edit of a file that the program imports. Press Ctrl-C to stop.")
+})
+
+/** Runs the node, and beside it the command if there is one, until this is interrupted. */
+export const dev = Effect.fnUntraced(function* (options: Options, [command, ...args]: ReadonlyArray<string>) {
+  const project = projectOf(realpathSync(Self.program()))
+  const inherited = DotEnv.inherited(project)
+  const url = `http://127.0.0.1:${options.port + 100}`
+  yield* greet(project, url, options.directory)
+  const node = keepRunning(project, inherited, options)
+  if (command === undefined) return yield* node
+  return yield* Effect.raceFirst(node, runCompanion(command, args, { ...inherited, SYNOD_URL: url }))
+})

@@ -8,10 +8,14 @@ import process from "node:process"
 import { text } from "node:stream/consumers"
 import { setTimeout } from "node:timers/promises"
 import { isMainThread } from "node:worker_threads"
+import * as Imports from "./imports.ts"
 
 // The program's own threads and processes must not wait here.
 if (isMainThread) {
   process.execArgv = process.execArgv.filter((flag) => !flag.endsWith(import.meta.url))
+  const list = process.env[Imports.listVariable]
+  delete process.env[Imports.listVariable]
+  if (list !== undefined) Imports.record(list)
   const parent = process.ppid
   setInterval(() => process.ppid === parent || process.exit(1), 500).unref()
   const input = text(process.stdin)
