@@ -14,10 +14,10 @@ it("a cluster starts, and answers the commands of the README and of the page on 
   await cluster.up()
   const here = (line: string) => line.replace(/:720[01]/, `:${cluster.port + 100}`)
   const page = commandsOf("docs/http.md")
-  const [watching = ""] = page.filter((line) => line.startsWith("curl -N"))
+  const [watching = "", following = ""] = page.filter((line) => line.startsWith("curl -N"))
   const said: Array<string> = []
   // The README's first command needs its counter.
-  for (const line of [...commands.slice(1), ...page.filter((line) => line !== watching)]) {
+  for (const line of [...commands.slice(1), ...page.filter((line) => !line.startsWith("curl -N"))]) {
     said.push(await sh(`${here(line)} || echo "exit $?"`, { SYNOD_NODES: cluster.nodes }))
   }
   expect(said).toEqual([
@@ -38,6 +38,9 @@ it("a cluster starts, and answers the commands of the README and of the page on 
 
   const watch = spawn("sh", ["-c", `exec ${here(watching)} --silent`], { stdio: ["ignore", "pipe", "pipe"] })
   await follow(watch).printed(/^data: .*"value":"tomato"/)
+
+  const live = spawn("sh", ["-c", `exec ${here(following)} --silent`], { stdio: ["ignore", "pipe", "pipe"] })
+  await follow(live).printed(/^data: \[{"seat":"4A","guest":"Ada"}\]/)
 
   const [, formats = "no formats"] = /such as `(disk [^`]+)`/.exec(readFileSync("docs/upgrading.md", "utf8")) ?? []
   expect(said[commands.slice(1).indexOf("deno task synod status")]).toContain(formats)

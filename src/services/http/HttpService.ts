@@ -13,10 +13,11 @@ import { accessOf, keysOf, keysOfService, propsOf } from "../../replicated/machi
 import { watchOf } from "../../replicated/machine/service/Middleware.ts"
 import { compile, type Procedure } from "../../replicated/machine/service/Procedure.ts"
 import type { Any } from "../../replicated/machine/service/Service.ts"
-import type { Caller } from "../../replicated/wire/calls.ts"
+import type { Caller, Exit as Outcome } from "../../replicated/wire/calls.ts"
 import type { HeaderFields } from "../../replicated/wire/http.ts"
+import { blank } from "../../replicated/wire/problem.ts"
 import * as SchemaCodec from "../../runtime/SchemaCodec.ts"
-import { actorsRoot, ownPayloadOf, segmentsOf } from "./actors.ts"
+import { actorsRoot, isLivePath, ownPayloadOf, segmentsOf } from "./actors.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // The typed errors of a service as problem details.
@@ -151,6 +152,16 @@ export const compileHttp = (service: Any): HttpService => {
   return { service, keys: keysOfService(service), endpoints, watch }
 }
 
+/** The problem for a procedure that has not succeeded. A defect may show data that is not meant for this caller. */
+export const problemOfExit = (
+  service: string,
+  { denials, failures, rpc }: Endpoint,
+  exit: Exclude<Outcome, { readonly _tag: "Success" }>,
+): ProblemDetails =>
+  exit._tag === "Failure"
+    ? problemOfFailure(service, exit.isDenial ? denials : failures, exit.error)
+    : blank(500, `${service}.${rpc._tag} died: the log says why`)
+
 /** The endpoints of the service's author. A type of actor also has some of Synod's. */
 export const ownEndpointsOf = ({ endpoints, keys }: HttpService): ReadonlyArray<Endpoint> =>
   [...endpoints.values()].filter(({ rpc }) => keysOf(rpc) === keys)
@@ -181,11 +192,14 @@ export const callerOf = (rpc: Rpc.AnyWithProps, { guest, showsToken }: Access, h
 /** Whether a path leads to a service that is open to callers without the node's token, and needs none itself. */
 export const isOpen = (services: ReadonlyArray<Any>, path: string): boolean => {
   const ofActor = segmentsOf(actorsRoot, path)
-  const [name, ...rest] = ofActor ?? segmentsOf(root, path) ?? []
+  const [name, ...all] = ofActor ?? segmentsOf(root, path) ?? []
   const service = services.find((service) => service.open === true && service.name === name)
+  if (service === undefined) return false
+  const keyFields = ofActor === undefined ? 0 : keysOfService(service)?.fields.length
+  if (keyFields === undefined) return false
+  const rest = isLivePath(keyFields, all) ? all.slice(0, -1) : all
   const last = rest.at(-1)
-  if (service === undefined || !last) return false
-  if (ofActor === undefined ? rest.length > 1 : keysOfService(service) === undefined) return false
+  if (!last || (ofActor === undefined && rest.length > 1)) return false
   const rpc = service.rpcs.requests.get(last)
   return rpc === undefined || accessOf(rpc) !== "token"
 }

@@ -12,6 +12,13 @@ import type { Part } from "../../model/table/Key.ts"
 /** The path below which all actors are. */
 export const actorsRoot = "/v1/actors"
 
+/** Follows the name of a procedure in the path of its live query. */
+export const liveSegment = "live"
+
+/** Whether these segments, after the name of a service or a type, lead to a live query. A procedure may be named "live" too. */
+export const isLivePath = (keyFields: number, segments: ReadonlyArray<string>): boolean =>
+  segments.length === keyFields + 2 && segments.at(-1) === liveSegment
+
 /** The Schema of the payload that the handler of an actor takes. */
 export const ownPayloadOf = ({ _tag, payloadSchema }: Rpc.AnyWithProps): Schema.Top => {
   const own: unknown = Reflect.get(Object(Reflect.get(payloadSchema, "fields")), "payload")

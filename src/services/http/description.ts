@@ -160,7 +160,11 @@ const ofBodies = {
 }
 
 /** The routes of a service check their requests themselves. */
-const ofServices = { 400: "The request is invalid", 500: "The handler or its middleware died" }
+const ofServices = {
+  400: "The request is invalid",
+  404: "The node has no such service, type of actor or procedure, or the key does not fit the path",
+  500: "The handler or its middleware died",
+}
 
 /** A refusal. A service may have errors with the same status. */
 const refusal = (description: string, schema: Described, own: Described | undefined): Described => {

@@ -13,7 +13,7 @@ import type { Any } from "../../replicated/machine/service/Service.ts"
 import type { DirectRoute, DirectRoutes } from "../../replicated/wire/http.ts"
 import { actorsRoot, keyIn, segmentsOf } from "./actors.ts"
 import { type Access, compileHttp, type HttpService, root } from "./HttpService.ts"
-import type { Cluster } from "./procedures.ts"
+import type { Cluster } from "./payloads.ts"
 
 /** Once the module is there, a call waits for no promise. */
 let Procedures: Effect.Effect<typeof import("./procedures.ts")> = Effect.tap(

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Array as Arr, Context, Effect, type Layer, Schema, SchemaAST } from "effect"
+import { Array as Arr, Context, Effect, identity, type Layer, Schema, SchemaAST } from "effect"
 import * as HttpApi from "effect/http-api/HttpApi"
 import * as HttpApiEndpoint from "effect/http-api/HttpApiEndpoint"
 import * as HttpApiGroup from "effect/http-api/HttpApiGroup"
@@ -18,10 +18,11 @@ import { messageOf } from "../../internal/messageOf.ts"
 import type { ActorKeys } from "../../model/ActorKey.ts"
 import { accessOf } from "../../replicated/machine/service/annotations.ts"
 import type { Any } from "../../replicated/machine/service/Service.ts"
-import { actorsRoot } from "./actors.ts"
+import { actorsRoot, liveSegment } from "./actors.ts"
 import { api } from "./api.ts"
+import { withEventData, withParameters } from "./corrections.ts"
 import { prepare } from "./description.ts"
-import { changesWith, Compacted, Ended } from "./events.ts"
+import { Compacted, Ended } from "./events.ts"
 import {
   compileHttp,
   type Endpoint,
@@ -31,6 +32,7 @@ import {
   ownEndpointsOf,
   root,
 } from "./HttpService.ts"
+import { liveEventsOf } from "./live.ts"
 import { detailsOf, ofCluster, ofProcedures, sentAsProblem } from "./problems.ts"
 import { watchHeaders, watchQuery } from "./procedures.ts"
 
@@ -59,13 +61,18 @@ const errorsOf = (
   common: ReadonlyArray<Schema.Top>,
 ): ReadonlyArray<Schema.Top> => [...own.map(problemSchemaOf), ...common]
 
+type Params = ReturnType<typeof paramsOf>
+
+const pathToProcedure = (service: string, params: Params | undefined, { rpc }: Endpoint): `/${string}` =>
+  params ? pathToActor(service, params, rpc._tag) : pathOf(service, rpc._tag)
+
+const securityOf = ({ rpc }: Endpoint) => accessOf(rpc) === "token" && { override: { security: [{ token: [] }] } }
+
 /** The author's own annotations of the procedure, such as `OpenApi.Description`, come last and win. */
-const ofProcedure = (
-  service: string,
-  params: ReturnType<typeof paramsOf> | undefined,
-  { body, denials, failures, isReadOnly, rpc, status }: Endpoint,
-) =>
-  HttpApiEndpoint.post(rpc._tag, params ? pathToActor(service, params, rpc._tag) : pathOf(service, rpc._tag), {
+const ofProcedure = (service: string, params: Params | undefined, endpoint: Endpoint) => {
+  const { body, denials, failures, isReadOnly, rpc, status } = endpoint
+  const ownTransform = Context.getOrUndefined(rpc.annotations, OpenApi.Transform) ?? identity
+  return HttpApiEndpoint.post(rpc._tag, pathToProcedure(service, params, endpoint), {
     ...params === undefined ? {} : { params },
     ...body === undefined ? {} : { payload: HttpApiSchema.asJson()(body) },
     success: status === noContent
@@ -78,18 +85,54 @@ const ofProcedure = (
       description: isReadOnly
         ? "Only reads. The answer includes every call that was acknowledged before the request."
         : `May change the state of ${service}.`,
-      ...accessOf(rpc) === "token" && { override: { security: [{ token: [] }] } },
+      ...securityOf(endpoint),
     }),
     rpc.annotations,
-  ))
+  )).annotate(OpenApi.Transform, (operation) => ownTransform(withParameters(operation, params)))
+}
+
+/** Only the description of these routes is made from their Schemas. `corrections.ts` then says which parts are texts. */
+const asTexts = <Encoded>(schema: Schema.Top) => schema as Schema.Codec<unknown, Encoded>
+
+type Texts = Readonly<Record<string, string>>
+
+const streamOfEvents = (events: Schema.Top) =>
+  HttpApiSchema.StreamSse({ events: asTexts<{ readonly event: string; readonly data: string }>(events) })
+
+/** Like a body, the parameter may be left out if it would be `{}`. */
+const queryOf = (body: Schema.Top): Schema.Top => {
+  const payload = Schema.toCodecJson(body)
+  return Schema.Struct({ payload: Schema.is(Schema.toEncoded(payload))({}) ? Schema.optionalKey(payload) : payload })
+}
+
+const ofLiveQuery = (group: string, service: string, params: Params | undefined, endpoint: Endpoint) => {
+  const { body, denials, rpc } = endpoint
+  const path = `${pathToProcedure(service, params, endpoint)}/${liveSegment}` as const
+  return HttpApiEndpoint.get(`/${rpc._tag}/${liveSegment}`, path, {
+    disableCodecs: true,
+    ...params && { params: asTexts<Texts>(Schema.Struct(params)) },
+    ...body && { query: asTexts<Texts>(queryOf(body)) },
+    success: streamOfEvents(liveEventsOf(endpoint)),
+    error: errorsOf(denials, ofCluster),
+  }).annotateMerge(OpenApi.annotations({
+    identifier: `${group}.${rpc._tag}.${liveSegment}`,
+    summary: `Follow ${rpc._tag}`,
+    description:
+      "Streams the present answer, and later ones that differ. A slow reader skips some, but gets the latest.",
+    exclude: Context.get(rpc.annotations, OpenApi.Exclude),
+    transform: (operation) => withEventData(withParameters(operation, params)),
+    ...securityOf(endpoint),
+  }))
+}
 
 const ofChanges = ({ changes, name, topics }: HttpService["service"], denials: ReadonlyArray<Failure>) => {
   const data = Schema.toCodecJson(Schema.Struct({ index: Schema.Natural, changes: Schema.Array(changes) }))
+  const changed = Schema.Struct({ event: Schema.Literal("changes"), id: Schema.String, data })
   // A procedure may be called "watch" too.
   return HttpApiEndpoint.get("/watch", pathOf(name, "watch"), {
     query: topics === undefined ? { index: watchQuery.index } : watchQuery,
     headers: watchHeaders,
-    success: HttpApiSchema.StreamSse({ events: Schema.Union([changesWith(data), Compacted, Ended]) }),
+    success: streamOfEvents(Schema.Union([changed, Compacted, Ended])),
     error: errorsOf(denials, ofCluster),
   }).annotateMerge(OpenApi.annotations({
     identifier: `services.${name}.changes.watch`,
@@ -97,17 +140,23 @@ const ofChanges = ({ changes, name, topics }: HttpService["service"], denials: R
     description:
       "Streams the changes, each exactly once. The stream starts at `index`, after `Last-Event-ID`, or now. " +
       "After an event `compacted`, read the state again.",
+    transform: withEventData,
   }))
 }
 
 /** The endpoints of a service, under its name. */
 const groupOf = (compiled: HttpService): HttpApiGroup.Constraint => {
   const { keys, service, service: { name }, watch } = compiled
+  const identifier = `${keys === undefined ? "services" : "actors"}.${name}`
+  const params = keys && paramsOf(keys)
   const all = [
-    ...ownEndpointsOf(compiled).map((one) => ofProcedure(name, keys && paramsOf(keys), one)),
+    ...ownEndpointsOf(compiled).flatMap((one) => [
+      ofProcedure(name, params, one),
+      ...one.isReadOnly ? [ofLiveQuery(identifier, name, params, one)] : [],
+    ]),
     ...watch === undefined ? [] : [ofChanges(service, watch.denials)],
   ]
-  const group = HttpApiGroup.make(`${keys === undefined ? "services" : "actors"}.${name}`).annotate(OpenApi.Title, name)
+  const group = HttpApiGroup.make(identifier).annotate(OpenApi.Title, name)
   const [first, ...rest] = all
   return first === undefined ? group : group.add(first, ...rest)
 }

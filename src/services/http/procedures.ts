@@ -1,32 +1,25 @@
 /**
- * The routes of any service or type of actor: one for each procedure, and one for its changes.
+ * The routes of any service or type of actor: those of its procedures, and one for its changes.
  *
  * @module
  */
-import { Cause, Clock, Context, Effect, Exit, type Layer, Predicate, Result, Schema, Stream } from "effect"
+import { Context, Effect, type Layer, Result, Schema, Stream } from "effect"
 import * as OpenApi from "effect/http-api/OpenApi"
 import * as HttpRouter from "effect/http/HttpRouter"
 import { HttpServerRequest, ParsedSearchParams } from "effect/http/HttpServerRequest"
 import * as HttpServerResponse from "effect/http/HttpServerResponse"
 import * as ProblemDetails from "effect/http/ProblemDetails"
 import { invariant, violated } from "../../internal/invariant.ts"
-import { messageOf } from "../../internal/messageOf.ts"
-import { Timers } from "../../internal/time/Timers.ts"
 import type { ActorKey } from "../../model/ActorKey.ts"
-import { nestsAtMost } from "../../model/Json.ts"
 import { hasCode, Unavailable } from "../../replicated/client/errors.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
-import type { ReplicatedClientService } from "../../replicated/client/ReplicatedClientService.ts"
 import { keysOf, keysOfService } from "../../replicated/machine/service/annotations.ts"
 import { routingOf } from "../../replicated/machine/service/Placement.ts"
 import type { Any } from "../../replicated/machine/service/Service.ts"
-import { decodePayload } from "../../replicated/replica/admission/payloads.ts"
-import { type Finding, payloadChecksOf } from "../../replicated/replica/turns/PayloadChecks.ts"
-import type { DirectResponse, HeaderFields } from "../../replicated/wire/http.ts"
-import { maxDepth } from "../../replicated/wire/limits.ts"
+import type { DirectResponse } from "../../replicated/wire/http.ts"
 import type * as messages from "../../replicated/wire/messages.ts"
 import { blank } from "../../replicated/wire/problem.ts"
-import { actorsRoot, formOf, keyIn, segmentsOf } from "./actors.ts"
+import { actorsRoot, formOf, isLivePath, keyIn, liveSegment, segmentsOf } from "./actors.ts"
 import { compacted, EventId, eventIdOf, type Part, respond, startTimeout } from "./events.ts"
 import {
   Access,
@@ -36,122 +29,28 @@ import {
   type HttpService,
   noContent,
   ownEndpointsOf,
+  problemOfExit,
   problemOfFailure,
   root,
 } from "./HttpService.ts"
 import { callWithKey, type Versions } from "./idempotency.ts"
+import { follow } from "./live.ts"
 import * as LongJson from "./longJson.ts"
+import { check, type Cluster, jsonOf, mayOthersTake, payloadFor, type Posted, type Target } from "./payloads.ts"
 import { clusterProblemOf, clusterResponseOf } from "./problems.ts"
-import { noJson, refusalOfBody, refusalOfHeaders } from "./refusals.ts"
+import { refusalOfBody, refusalOfHeaders } from "./refusals.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Calls a procedure for an HTTP request.
 
-/** Where calls go. */
-export interface Cluster {
-  readonly client: ReplicatedClientService
-  readonly versions: Versions
-}
-
-/** A request that has arrived completely. */
-interface Posted {
-  readonly headers: HeaderFields
-  readonly body: Uint8Array
-  readonly access: Access
-}
-
-/** What a path names. */
-interface Target {
-  readonly service: HttpService
-  readonly endpoint: Endpoint
-  /** Only the path of an actor has one. */
-  readonly key?: ActorKey | undefined
-}
-
-type Payload = Result.Result<Schema.Json, ProblemDetails.ProblemDetails>
-
-const badPayload = (detail: string): Payload => Result.fail(blank(400, detail, "BadPayload"))
-
-const decoder = new TextDecoder()
-
-const typeOfServices = /^application\/json\s*(;|$)/i
-
-/** `curl -d` calls any body a form. A web page gains nothing by that: the node's port checks its origin. */
-const typeOfActors = /^application\/(json|x-www-form-urlencoded)\s*(;|$)/i
-
-/** An empty body counts as an empty object. */
-const jsonOf = ({ body, headers }: Posted, type: RegExp): Payload => {
-  const text = decoder.decode(body)
-  if (text === "") return Result.succeed({})
-  if (!type.test(headers["content-type"] ?? "")) return Result.fail(noJson)
-  try {
-    return Result.succeed(JSON.parse(text))
-  } catch (error) {
-    return badPayload(`the body is not JSON: ${messageOf(error)}`)
-  }
-}
-
-const isEmpty = (json: Schema.Json): boolean =>
-  json === null || (Predicate.isObject(json) && Object.keys(json).length === 0)
-
-const takesNone = badPayload("this procedure takes no payload: send no body")
-
-/** The caller of an actor has sent the key and the payload apart, and knows nothing of the struct around them. */
-const mismatchOfActor = (fault: string): string => {
-  const [, what = "payload"] = /\n\s*at \["(key|payload)"\]/.exec(fault) ?? []
-  const own = fault.replace(/(\n\s*at )\["(?:key|payload)"\]/g, "$1").replace(/\n\s*at $/gm, "")
-  return `the ${what} does not match its Schema: ${own}`
-}
-
-const payloadFor = (
-  { endpoint: { body, rpc }, key }: Target,
-  given: Schema.Json,
-  mayBeTakenElsewhere: () => boolean,
-): Payload => {
-  // On the path of its service, the body of an actor's procedure has the key too.
-  const hasBody = body !== undefined || (key === undefined && keysOf(rpc) !== undefined)
-  if (!hasBody && !isEmpty(given) && !mayBeTakenElsewhere()) return takesNone
-  const payload = hasBody || !isEmpty(given) ? given : null
-  const json = key === undefined ? payload : { key, payload }
-  if (!nestsAtMost(json, maxDepth)) {
-    return badPayload(`the payload nests deeper than ${maxDepth} levels: make it flatter`)
-  }
-  return Result.succeed(json)
-}
-
-const mismatchOf = ({ endpoint, key }: Target, payload: Schema.Json): Finding => {
-  const decoded = decodePayload(endpoint.procedure, payload)
-  if (Exit.isSuccess(decoded)) return {}
-  const fault = `${Cause.prettyErrors(decoded.cause)[0]?.message}`
-  return { problem: key === undefined ? `the payload does not match its Schema: ${fault}` : mismatchOfActor(fault) }
-}
-
-/** The replicas check the payload too, but their refusal does not say whether the caller is at fault. */
-const check = (target: Target, payload: Schema.Json, { guest = "" }: Access): Effect.Effect<Finding> =>
-  Effect.withFiber((fiber) => {
-    const checks = payloadChecksOf(target.endpoint.procedure, fiber.getRef(Timers), fiber.getRef(Clock.Clock))
-    const run = () => mismatchOf(target, payload)
-    if (checks === undefined) return Effect.sync(run)
-    const warn = (message: string) => Effect.runForkWith(fiber.context)(Effect.logWarning(message))
-    return Effect.callback((resume) =>
-      checks.submit({ payload, client: guest, run, warn, onEnd: (finding) => resume(Effect.succeed(finding)) })
-    )
-  })
-
 const responseTo = (
   service: string,
-  { denials, failures, rpc, status }: Endpoint,
+  endpoint: Endpoint,
   exit: messages.Exit,
 ): HttpServerResponse.HttpServerResponse => {
-  switch (exit._tag) {
-    case "Success":
-      return status === noContent ? HttpServerResponse.empty() : HttpServerResponse.jsonUnsafe(exit.value, { status })
-    case "Failure":
-      return ProblemDetails.toResponse(problemOfFailure(service, exit.isDenial ? denials : failures, exit.error))
-    case "Died":
-      // The defect may show data that is not meant for this caller.
-      return ProblemDetails.toResponse(blank(500, `${service}.${rpc._tag} died: the log says why`))
-  }
+  if (exit._tag !== "Success") return ProblemDetails.toResponse(problemOfExit(service, endpoint, exit))
+  const { status } = endpoint
+  return status === noContent ? HttpServerResponse.empty() : HttpServerResponse.jsonUnsafe(exit.value, { status })
 }
 
 const longResponseTo = (
@@ -168,16 +67,15 @@ const refusalOfPayload = (problem: string): HttpServerResponse.HttpServerRespons
 
 /** Calls the procedure with the request's payload, and answers with its result. */
 const call = (
-  { client, versions }: Cluster,
+  cluster: Cluster,
   target: Target,
   posted: Posted,
 ): Effect.Effect<HttpServerResponse.HttpServerResponse> => {
+  const { client, versions } = cluster
   const { endpoint, service: { service: { name: service } } } = target
   const [{ isReadOnly, rpc }, { access, headers }] = [endpoint, posted]
-  const type = target.key === undefined ? typeOfServices : typeOfActors
-  // During a deploy, the leader's version may take what this one does not. A slow key must not reach the routing unchecked.
-  const mayBeTakenElsewhere = () => versions.isDeploying?.() === true && endpoint.procedure.bucketOf?.mayBeSlow !== true
-  const payload = Result.flatMap(jsonOf(posted, type), (json) => payloadFor(target, json, mayBeTakenElsewhere))
+  const mayBeTakenElsewhere = () => mayOthersTake(cluster, target)
+  const payload = Result.flatMap(jsonOf(target, posted), (json) => payloadFor(target, json, mayBeTakenElsewhere))
   if (Result.isFailure(payload)) return Effect.succeed(ProblemDetails.toResponse(payload.failure))
   const asked = {
     service,
@@ -292,11 +190,15 @@ const missing = (what: string, name: string, known: Iterable<string>) =>
 const shownOf = (service: HttpService): ReadonlyArray<string> =>
   ownEndpointsOf(service).flatMap(({ rpc }) => Context.get(rpc.annotations, OpenApi.Exclude) ? [] : [rpc._tag])
 
-const onlyPost = HttpServerResponse.setHeader(
-  ProblemDetails.toResponse(blank(405, "a procedure takes only POST, even if it only reads: use that method")),
-  "allow",
+const only = (method: string, detail: string) =>
+  HttpServerResponse.setHeader(ProblemDetails.toResponse(blank(405, detail)), "allow", method)
+
+const onlyPost = only(
   "POST",
+  `a procedure takes only POST, even if it only reads: use that method. To follow it, add /${liveSegment} to the path`,
 )
+
+const onlyGet = only("GET", `a live query takes only GET: use that method, with the payload in the parameter "payload"`)
 
 const refuse = (detail: string) => Effect.fail(blank(400, detail))
 
@@ -311,9 +213,16 @@ const posted = Effect.gen(function* () {
   return { headers, body: new Uint8Array(buffer), access: yield* Access } satisfies Posted
 })
 
+/** What a path leads to. */
+interface Located extends Target {
+  readonly isLive: boolean
+}
+
 /** Finds the procedure and the actor that the segments after its type name. */
-const locateActor = Effect.fnUntraced(function* (service: HttpService, segments: ReadonlyArray<string>) {
+const locateActor = Effect.fnUntraced(function* (service: HttpService, all: ReadonlyArray<string>) {
   const { endpoints, keys = violated("a type of actor has no keys") } = service
+  const isLive = isLivePath(keys.fields.length, all)
+  const segments = isLive ? all.slice(0, -1) : all
   if (segments.length !== keys.fields.length + 1) {
     return yield* Effect.fail(blank(404, formOf(service.service.name, keys)))
   }
@@ -323,7 +232,12 @@ const locateActor = Effect.fnUntraced(function* (service: HttpService, segments:
     return yield* missing("procedure", procedure, shownOf(service))
   }
   const key = yield* Effect.catch(Effect.fromResult(keyIn(keys, segments)), refuse)
-  return { service, endpoint, key } satisfies Target
+  return { service, endpoint, key, isLive } satisfies Located
+})
+
+const answer = Effect.fnUntraced(function* (cluster: Cluster, method: string, target: Located) {
+  if (target.isLive) return method === "GET" ? yield* follow(cluster, target) : onlyGet
+  return method === "POST" ? yield* call(cluster, target, yield* posted) : onlyPost
 })
 
 /** Serves these services. Each is prepared for its first request. */
@@ -341,10 +255,10 @@ export const layer = (
       HttpRouter.params,
       ({ service = "" }) => compiled.get(service) ?? missing("service", service, compiled.keys()),
     )
-    const ofService = Effect.gen(function* () {
+    const ofService = Effect.fnUntraced(function* (isLive: boolean) {
       const [service, { procedure = "" }] = [yield* named, yield* HttpRouter.params]
       const endpoint = service.endpoints.get(procedure) ?? (yield* missing("procedure", procedure, shownOf(service)))
-      return { service, endpoint }
+      return { service, endpoint, isLive }
     })
     const types = services.filter((service) => keysOfService(service) !== undefined).map(({ name }) => name)
     const ofActor = Effect.gen(function* () {
@@ -356,15 +270,15 @@ export const layer = (
     })
     const respond = (problem: ProblemDetails.ProblemDetails) => Effect.succeed(ProblemDetails.toResponse(problem))
     const serve = Effect.fnUntraced(
-      function* <R>(path: `/${string}`, located: Effect.Effect<Target, ProblemDetails.ProblemDetails, R>) {
-        const called = Effect.flatMap(located, (target) => Effect.flatMap(posted, (one) => call(cluster, target, one)))
-        yield* router.add("POST", path, Effect.catch(called, respond))
-        for (const method of ["GET", "PUT", "PATCH", "DELETE"] as const) {
-          yield* router.add(method, path, Effect.catch(Effect.as(located, onlyPost), respond))
+      function* <R>(path: `/${string}`, located: Effect.Effect<Located, ProblemDetails.ProblemDetails, R>) {
+        for (const method of ["POST", "GET", "PUT", "PATCH", "DELETE"] as const) {
+          const answered = Effect.flatMap(located, (target) => answer(cluster, method, target))
+          yield* router.add(method, path, Effect.catch(answered, respond))
         }
       },
     )
-    yield* serve(`${root}/:service/:procedure`, ofService)
+    yield* serve(`${root}/:service/:procedure`, ofService(false))
+    yield* serve(`${root}/:service/:procedure/${liveSegment}`, ofService(true))
     yield* serve(`${actorsRoot}/*`, ofActor)
     yield* router.add("GET", `${root}/:service/watch`, withClient(Effect.catch(Effect.flatMap(named, watch), respond)))
   }))

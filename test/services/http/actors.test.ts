@@ -136,8 +136,10 @@ it.live("/openapi.json describes actors by their paths, and omits what no client
       expect(Object.keys(paths).filter((path) => /^\/v1\/(actors|services)/.test(path))).toEqual([
         "/v1/actors/Counter/{key}/Add",
         "/v1/actors/Seat/{hall}/{row}/{isBox}/Who",
+        "/v1/actors/Seat/{hall}/{row}/{isBox}/Who/live",
         "/v1/actors/Seat/{hall}/{row}/{isBox}/Take",
         "/v1/actors/Only/Who",
+        "/v1/actors/Only/Who/live",
         "/v1/services/Plain/Shown",
         "/v1/services/Plain/Staff",
       ])

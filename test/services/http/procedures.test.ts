@@ -138,7 +138,9 @@ it.live("/openapi.json describes each procedure with its payload, its result and
     const { paths, tags } = Object((yield* ask("GET /openapi.json")).body)
     expect(tags[0]).toEqual({ name: "Theatre" })
     expect(Object.keys(paths).filter((path) => path.startsWith("/v1/services/")))
-      .toEqual(["Book", "Donate", "Seated", "Burn", "watch"].map((name) => `/v1/services/Theatre/${name}`))
+      .toEqual(
+        ["Book", "Donate", "Seated", "Seated/live", "Burn", "watch"].map((name) => `/v1/services/Theatre/${name}`),
+      )
     const { description, parameters, requestBody, responses } = paths["/v1/services/Theatre/Book"].post
     expect(description).toBe("Books a free seat.")
     expect(parameters).toMatchObject([{ name: "Idempotency-Key", in: "header" }])

@@ -1,0 +1,97 @@
+/**
+ * Streams the answers of a live query as server-sent events. The node's client follows the query over leaders and partitions,
+ * and keeps only the latest answer for a slow reader.
+ *
+ * @module
+ */
+import { Cause, Effect, Schema, Stream } from "effect"
+import { HttpServerRequest, ParsedSearchParams } from "effect/http/HttpServerRequest"
+import type * as ProblemDetails from "effect/http/ProblemDetails"
+import { hasCode, Unavailable } from "../../replicated/client/errors.ts"
+import { routingOf } from "../../replicated/machine/service/Placement.ts"
+import type { Exit } from "../../replicated/wire/calls.ts"
+import { blank } from "../../replicated/wire/problem.ts"
+import { type Part, respond, startTimeout } from "./events.ts"
+import { Access, callerOf, type Endpoint, noContent, problemOfExit } from "./HttpService.ts"
+import * as LongJson from "./longJson.ts"
+import { check, type Cluster, mayOthersTake, parseJson, payloadFor, type Target } from "./payloads.ts"
+import { clusterProblemOf, detailsOf } from "./problems.ts"
+
+const eventOf = <Data extends Schema.Top>(name: string, data: Data) =>
+  Schema.Struct({ event: Schema.Literal(name), data: Schema.toCodecJson(data) })
+
+const AnyProblem = Schema.Struct({
+  type: Schema.String,
+  title: Schema.String,
+  status: Schema.Int,
+  detail: Schema.String,
+  code: Schema.optionalKey(Schema.String),
+  error: Schema.optionalKey(Schema.Json),
+})
+
+/** The events of a procedure's stream, with their data as JSON. */
+export const liveEventsOf = ({ failures, rpc, status }: Endpoint) =>
+  Schema.Union([
+    eventOf("answer", status === noContent ? Schema.Null : rpc.successSchema),
+    ...failures.map((failure) => eventOf("failure", detailsOf(failure, failure.schema))),
+    eventOf("ended", AnyProblem),
+  ])
+
+const decoder = new TextDecoder()
+
+const textOf = (json: Schema.Json): Effect.Effect<string> =>
+  LongJson.isLong(json)
+    ? Effect.map(LongJson.encode(json), (bytes) => decoder.decode(bytes))
+    : Effect.succeed(JSON.stringify(json))
+
+/** A handler's error is an answer like any other, and may pass. A denial or a defect ends the stream. */
+const partOf = ({ endpoint, service }: Target, exit: Exit): Effect.Effect<Part, ProblemDetails.ProblemDetails> => {
+  if (exit._tag === "Success") return Effect.map(textOf(exit.value), (data) => ({ event: "answer", data }))
+  const problem = problemOfExit(service.service.name, endpoint, exit)
+  return exit._tag === "Failure" && exit.isDenial !== true
+    ? Effect.succeed({ event: "failure", data: JSON.stringify(problem) })
+    : Effect.fail(problem)
+}
+
+const ended = (problem: ProblemDetails.ProblemDetails): Part => ({ event: "ended", data: JSON.stringify(problem) })
+
+/** The JSON in the parameter `payload`. Without one, it is an empty object. */
+const givenJson = Effect.gen(function* () {
+  const { payload = "{}", ...others } = yield* ParsedSearchParams
+  const [other] = Object.keys(others)
+  if (other !== undefined) {
+    return yield* Effect.fail(blank(400, `there is no parameter "${other}": send the payload as JSON in "payload"`))
+  }
+  if (typeof payload !== "string") return yield* Effect.fail(blank(400, `give the parameter "payload" only once`))
+  return yield* Effect.fromResult(parseJson(`the parameter "payload"`, payload))
+})
+
+const tooLate = clusterProblemOf(new Unavailable({ problem: "no node answered the live query in time" }))
+
+/** Answers the current request with the stream of a read-only procedure. */
+export const follow = Effect.fnUntraced(function* (cluster: Cluster, target: Target) {
+  const { endpoint: { isReadOnly, rpc }, service: { service: { name: service } } } = target
+  if (!isReadOnly) {
+    const detail = `${service}.${rpc._tag} may change things: only a ReadOnly procedure can be followed`
+    return yield* Effect.fail(blank(400, detail, "NotReadOnly"))
+  }
+  const access = yield* Access
+  const isLenient = () => mayOthersTake(cluster, target)
+  const payload = yield* Effect.fromResult(payloadFor(target, yield* givenJson, isLenient))
+  const { problem } = yield* check(target, payload, access)
+  const mismatch = problem === undefined ? undefined : blank(400, problem, "BadPayload")
+  if (mismatch !== undefined && !isLenient()) return yield* Effect.fail(mismatch)
+  const caller = callerOf(rpc, access, (yield* HttpServerRequest).headers)
+  const pull = yield* cluster.client.live({ service, procedure: rpc._tag, payload, ...routingOf(rpc), ...caller }).pipe(
+    Stream.mapError((error) => (hasCode(error, "BadPayload") ? mismatch : undefined) ?? clusterProblemOf(error)),
+    Stream.mapEffect((exit) => partOf(target, exit)),
+    Stream.toPull,
+  )
+  // Until the first answer, a refusal can still set the status.
+  const first = yield* pull.pipe(
+    Effect.catchIf(Cause.isDone, Effect.die),
+    Effect.timeoutOrElse({ duration: startTimeout, orElse: () => Effect.fail(tooLate) }),
+  )
+  const parts = Stream.concat(Stream.fromArray(first), Stream.fromPull(Effect.succeed(pull)))
+  return respond(Stream.catch(parts, (problem) => Stream.succeed(ended(problem))))
+})
