@@ -14,6 +14,7 @@ const packages = {
   prlimit: "util-linux",
   promtool: "prometheus",
   ps: "procps",
+  python3: "python3",
   script: "bsdutils",
   setpriv: "util-linux",
   strace: "strace",

@@ -94,15 +94,13 @@ const ofProcedure = (service: string, params: Params | undefined, endpoint: Endp
 /** Only the description of these routes is made from their Schemas. `corrections.ts` then says which parts are texts. */
 const asTexts = <Encoded>(schema: Schema.Top) => schema as Schema.Codec<unknown, Encoded>
 
-type Texts = Readonly<Record<string, string>>
-
 const streamOfEvents = (events: Schema.Top) =>
   HttpApiSchema.StreamSse({ events: asTexts<{ readonly event: string; readonly data: string }>(events) })
 
 /** Like a body, the parameter may be left out if it would be `{}`. */
-const queryOf = (body: Schema.Top): Schema.Top => {
+const payloadParameterOf = (body: Schema.Top): Schema.Top => {
   const payload = Schema.toCodecJson(body)
-  return Schema.Struct({ payload: Schema.is(Schema.toEncoded(payload))({}) ? Schema.optionalKey(payload) : payload })
+  return Schema.is(Schema.toEncoded(payload))({}) ? Schema.optionalKey(payload) : payload
 }
 
 const ofLiveQuery = (group: string, service: string, params: Params | undefined, endpoint: Endpoint) => {
@@ -110,8 +108,8 @@ const ofLiveQuery = (group: string, service: string, params: Params | undefined,
   const path = `${pathToProcedure(service, params, endpoint)}/${liveSegment}` as const
   return HttpApiEndpoint.get(`/${rpc._tag}/${liveSegment}`, path, {
     disableCodecs: true,
-    ...params && { params: asTexts<Texts>(Schema.Struct(params)) },
-    ...body && { query: asTexts<Texts>(queryOf(body)) },
+    ...params && { params: asTexts<Record<string, string>>(Schema.Struct(params)) },
+    ...body && { query: { payload: asTexts<string>(payloadParameterOf(body)) } },
     success: streamOfEvents(liveEventsOf(endpoint)),
     error: errorsOf(denials, ofCluster),
   }).annotateMerge(OpenApi.annotations({
