@@ -1,6 +1,9 @@
 /** What runs each command line of README and docs, or why no test can. */
 export const runners: ReadonlyArray<readonly [line: RegExp, runner: string]> = [
-  [/^(cd auctions |node (main\.ts|watch\.ts|--test)|curl .*\/(Auction|Bidder)\/)/, "test/package.system.test.ts"],
+  [
+    /^(cd auctions |rm \.env$|node (main\.ts|watch\.ts|--test)|curl .*\/(Auction|Bidder)\/)/,
+    "test/package.system.test.ts",
+  ],
   [/^synod (tables|rows)\b/, "test/cli/rows.test.ts"],
   [/^synod (export|import)\b/, "test/cli/files/commands.system.test.ts"],
   [/^deno run -A \S+\.ts export\b/, "test/cli/files/commands.system.test.ts"],
