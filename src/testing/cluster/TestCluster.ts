@@ -3,7 +3,19 @@
  *
  * @module
  */
-import { Clock, Context, Effect, Layer, Random, References, Schedule, Scheduler, type Scope } from "effect"
+import {
+  Clock,
+  Context,
+  Duration,
+  Effect,
+  Layer,
+  Option,
+  Random,
+  References,
+  Schedule,
+  Scheduler,
+  type Scope,
+} from "effect"
 import { WebCrypto } from "effect/crypto/WebCrypto"
 import type { JobTypes } from "../../actors/types.ts"
 import { type Forms, problemWithOptions } from "../../internal/options.ts"
@@ -105,11 +117,16 @@ interface Connection {
 
 const cutOff = "the test has cut it off"
 
+const setForward = ({ hardware, nodes }: Site.Site, ms: number): void => {
+  if (ms > 0) nodes.forEach((node) => hardware(node).clock.jump(ms))
+}
+
 class ClusterLinks {
   private readonly names: ReadonlyArray<string>
   private readonly sites = new Map<string, Site.Site>()
   private readonly isolated = new Set<string>()
   private readonly connections = new Set<Connection>()
+  private skippedMs = 0
 
   constructor(names: ReadonlyArray<string>) {
     this.names = names
@@ -125,6 +142,13 @@ class ClusterLinks {
 
   add(cluster: string, site: Site.Site): void {
     this.sites.set(cluster, site)
+    setForward(site, this.skippedMs)
+  }
+
+  /** Sets the date forward in all clusters, also in those that start later. */
+  skip(ms: number): void {
+    this.skippedMs += ms
+    for (const site of this.sites.values()) setForward(site, ms)
   }
 
   /** Breaks the connections between a cluster and the others, and refuses new ones. */
@@ -229,6 +253,8 @@ export interface TestClusterService {
   readonly fetch: (node: TestNode, path: string, init?: RequestInit) => Effect.Effect<Response, Cluster.NodeDown>
   /** See `TestCluster.split`. */
   readonly split?: Effect.Effect<void, Error>
+  /** See `TestCluster.skip`. */
+  readonly skip?: (duration: Duration.Input) => Effect.Effect<void>
   /** See `TestCluster.jobs`. */
   readonly jobs?: <Payload, Success, Failure>(
     job: JobTypes<string, Payload, Success, Failure>,
@@ -282,6 +308,16 @@ const leaderOf = (names: Names, site: Site.Site): Effect.Effect<TestNode> => {
 const answer = Effect.fnUntraced(function* (request: Request) {
   const route = (yield* OwnRoutes)(request.method, new URL(request.url))
   return route === undefined ? new Response(null, { status: 404 }) : yield* Effect.promise(() => route.handler(request))
+})
+
+/** A leader notices within a second that its clock was set forward. */
+const noticeMs = 1100
+
+const skip = Effect.fnUntraced(function* (links: ClusterLinks, duration: Duration.Input) {
+  const ms = Option.match(Duration.fromInput(duration), { onNone: () => NaN, onSome: Duration.toMillis })
+  if (!Number.isFinite(ms) || ms < 0) throw new TypeError('TestCluster.skip takes a finite duration, such as "30 days"')
+  links.skip(ms)
+  yield* Effect.sleep(noticeMs)
 })
 
 /** What a cluster needs of the others. */
@@ -356,6 +392,7 @@ const startCluster = Effect.fnUntraced(function* (
     fetch: (node, path, init) =>
       site.on(NodeId.make(node))(Effect.suspend(() => answer(new Request(new URL(path, `http://${node}`), init)))),
     split: Effect.suspend(() => split(cluster, { ...given, services: latest() })),
+    skip: (duration) => skip(links, duration),
     jobs: (job) =>
       workers === "real"
         ? Effect.die(new Error(takenByWorkers))
@@ -472,6 +509,15 @@ export class TestCluster
   ): Effect.Effect<ReadonlyArray<TestJob<Payload, Success, Failure>>, never, TestCluster> =>
     TestCluster.use(({ jobs }) =>
       jobs?.(job) ?? Effect.die(new Error("only a cluster of TestCluster.layer lists jobs"))
+    )
+
+  /**
+   * Sets the date of all nodes forward at once, as if they had been down for that long. Then it waits a second, in which the
+   * timers fire that have become due. The test's own clock does not jump.
+   */
+  static readonly skip = (duration: Duration.Input): Effect.Effect<void, never, TestCluster> =>
+    TestCluster.use(({ skip }) =>
+      skip?.(duration) ?? Effect.die(new Error("only a cluster of TestCluster.layer can skip"))
     )
 
   /**
