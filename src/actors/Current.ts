@@ -6,6 +6,7 @@
 import { Context, Effect, type Schema } from "effect"
 import type * as Rpc from "effect/rpc/Rpc"
 import type { ActorKey } from "../model/ActorKey.ts"
+import { expectRun } from "../replicated/machine/service/unrun.ts"
 import type { Room } from "./Room.ts"
 
 /** An actor: the name of its type, and its key and its partition key as JSON. */
@@ -61,8 +62,11 @@ export const Current: Context.Reference<Running | Delivering | undefined> = Cont
 
 /** Dies outside the handler of an actor. */
 export const withTurn = <A, E>(what: string, use: (turn: Running) => Effect.Effect<A, E>): Effect.Effect<A, E> =>
-  Effect.withFiber((fiber) => {
-    const current = fiber.getRef(Current)
-    if (current?._tag === "Turn") return use(current)
-    return Effect.die(new Error(`${what} is for the handlers of actors; elsewhere, call an actor through its client`))
-  })
+  expectRun(
+    what,
+    Effect.withFiber((fiber) => {
+      const current = fiber.getRef(Current)
+      if (current?._tag === "Turn") return use(current)
+      return Effect.die(new Error(`${what} is for the handlers of actors; elsewhere, call an actor through its client`))
+    }),
+  )

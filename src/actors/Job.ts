@@ -146,21 +146,16 @@ export const make = <const Name extends string, Payload, E, Success = void, Erro
     Effect.die(new TypeError(`a job "${name}" does not match its Schema: ${SchemaIssue.makeFormatterDefault()(issue)}`))
   const enqueue = (given: Payload, options: EnqueueOptions = {}) => {
     checkOptions(`${name}.enqueue`, options, { orderBy: "any", name: "string" }, "all")
-    return Effect.flatMap(
-      Effect.catch(payload.makeEffect(given), refuse),
-      (made) =>
-        withTurn(
-          `${name}.enqueue`,
-          (turn) =>
-            turn.enqueue({
-              job: name,
-              payload: payloads().encode(made),
-              orderBy: JSON.stringify(options.orderBy),
-              name: options.name,
-              ...migrations.stamp,
-            }),
-        ),
-    )
+    const made = Effect.catch(payload.makeEffect(given), refuse)
+    return withTurn(`${name}.enqueue`, (turn) =>
+      Effect.flatMap(made, (valid) =>
+        turn.enqueue({
+          job: name,
+          payload: payloads().encode(valid),
+          orderBy: JSON.stringify(options.orderBy),
+          name: options.name,
+          ...migrations.stamp,
+        })))
   }
   const cancel = (given: string) => {
     if (typeof given !== "string") throw new TypeError(`${name}.cancel takes the "name" that ${name}.enqueue was given`)

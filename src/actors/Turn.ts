@@ -89,7 +89,9 @@ export class Turn implements Running {
   }
 
   /** What the handler gets. */
-  get self(): Omit<Own<ActorKey, unknown, never>, "timer"> & { readonly timer: unknown } {
+  get self(): Omit<Own<ActorKey, unknown, never>, "timer"> & {
+    readonly timer: (name: string, timing: unknown) => object
+  } {
     const { key, type: { contract, tables } } = this
     return {
       key,

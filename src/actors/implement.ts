@@ -12,6 +12,7 @@ import { Internal, propsOf, ReadOnly } from "../replicated/machine/service/annot
 import { Placement } from "../replicated/machine/service/Placement.ts"
 import { effectOf } from "../replicated/machine/service/programOf.ts"
 import type { ProvidedByKey } from "../replicated/machine/service/Service.ts"
+import { watch } from "../replicated/machine/service/unrun.ts"
 import * as ReplicatedService from "../replicated/ReplicatedService.ts"
 import { queueOf } from "../services/stores/queue/ofActors.ts"
 import * as Admin from "./admin.ts"
@@ -31,6 +32,7 @@ import { Turn } from "./Turn.ts"
 import { type State, type Storage, Type } from "./Type.ts"
 import type { Usable } from "./types.ts"
 import * as Unreadable from "./unreadable.ts"
+import { watchedSelf } from "./watchedSelf.ts"
 
 type Call = ReplicatedService.Call
 type Handle = (payload: unknown, self: unknown) => ReplicatedService.Body<unknown, unknown>
@@ -77,7 +79,9 @@ const handlerOf = (type: Type, handle: Handle, rpc: Rpc.Any, job: AnyJob | undef
       const turn = new Turn(type, state, key, call, isReadOnly, fiber.getRef(Current))
       // The procedure for a job's result has this payload.
       const given = reread !== undefined && isReplayed(call) ? reread(payload as Ended) : payload
-      const body = Effect.suspend(() => effectOf(handle(given, turn.self)))
+      const body = Effect.suspend(() =>
+        effectOf(handle(given, watch.users === 0 ? turn.self : watchedSelf(turn.self, type.tables)))
+      )
       return Effect.map(Effect.provideService(body, Current, turn), (result) => {
         if (takesAnything && Effect.isEffect(result) && !Exit.isExit(result)) throw new Error(notRun)
         return [turn.end(), result]

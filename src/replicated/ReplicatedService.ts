@@ -23,6 +23,7 @@ import type {
   Using,
   WhenFull,
 } from "./machine/service/Service.ts"
+import { watch, watched } from "./machine/service/unrun.ts"
 
 export { ReadOnly } from "./machine/service/annotations.ts"
 export { inTurns } from "./machine/due/DueRows.ts"
@@ -105,6 +106,7 @@ export interface ReplicatedService<
 }
 
 const programsOf = <Rpcs extends Rpc.Any, State, Change, Used extends string>(
+  name: string,
   handlers: object,
   rpcs: Any["rpcs"],
 ): Programs<Rpcs, State, Change, Used> => {
@@ -116,7 +118,12 @@ const programsOf = <Rpcs extends Rpc.Any, State, Change, Used extends string>(
   }
   const programs = Array.from(rpcs.requests.keys(), (tag) => {
     const handle = byTag[tag]
-    return [tag, handle && ((state: State, payload: unknown, call: Call) => programOf(handle(state, payload, call)))]
+    if (handle === undefined) return [tag, undefined]
+    const run = (state: State, payload: unknown, call: Call) =>
+      watch.users === 0
+        ? programOf(handle(state, payload, call))
+        : watched(`${name}.${tag}`, () => programOf(handle(state, payload, call)))
+    return [tag, run]
   })
   return Object.fromEntries(programs)
 }
@@ -207,7 +214,7 @@ export const make = <
     provide: (middleware) => ({ ...service, middleware }),
     ...TypedClient.make(whole),
     local: Local.make<Rpcs, Name>(name, rpcs),
-    handlers: programsOf<Rpcs, State, Change, Used>(definition.handlers, rpcs),
+    handlers: programsOf<Rpcs, State, Change, Used>(name, definition.handlers, rpcs),
     deadlines: deadlines && {
       ...deadlines,
       next: (state) => deadlines.next(state),

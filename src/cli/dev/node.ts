@@ -8,6 +8,7 @@ import { join } from "node:path"
 import process from "node:process"
 import { Console, Effect } from "effect"
 import { makeDataDirectory, writing } from "../../internal/files.ts"
+import { watchHandlers } from "../../replicated/machine/service/unrun.ts"
 import { defaultProtocol } from "../../serve/settings/settings.ts"
 import { filesOf } from "../../storage/sqlite/files.ts"
 import { printWords } from "../output.ts"
@@ -69,5 +70,6 @@ export const run = Effect.fnUntraced(function* (options: Options) {
     electionTimeoutMin: "500 millis",
     electionTimeoutMax: "510 millis",
   }
+  yield* watchHandlers
   return yield* serve({ flags, environment: process.env }, "dev")
-})
+}, Effect.scoped)

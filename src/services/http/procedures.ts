@@ -33,7 +33,7 @@ import {
   problemOfFailure,
   root,
 } from "./HttpService.ts"
-import { callWithKey, type Versions } from "./idempotency.ts"
+import { callWithKey } from "./idempotency.ts"
 import { follow } from "./live.ts"
 import * as LongJson from "./longJson.ts"
 import { check, type Cluster, jsonOf, mayOthersTake, payloadFor, type Posted, type Target } from "./payloads.ts"

@@ -23,6 +23,7 @@ import { keysOfService, propsOf } from "../../replicated/machine/service/annotat
 import { latest } from "../../replicated/machine/log/ClusterVersion.ts"
 import { LeaderEvaluator } from "../../replicated/machine/LeaderEvaluator.ts"
 import { compile } from "../../replicated/machine/service/Procedure.ts"
+import { watchHandlers } from "../../replicated/machine/service/unrun.ts"
 import { StateMachine } from "../../replicated/machine/StateMachine.ts"
 import * as ReplicatedService from "../../replicated/ReplicatedService.ts"
 import type * as Wire from "../../replicated/wire/messages.ts"
@@ -220,6 +221,7 @@ const serviceOf = (machine: Machine): TestActorService => ({
 
 const make = Effect.fnUntraced(function* (options: { readonly services: Services }) {
   checkOptions("TestActor.layer", options, { services: "array" }, "all")
+  yield* watchHandlers
   const run = Effect.runForkWith(yield* Effect.context<never>())
   const machine = new Machine(options.services, (effect) => void run(effect))
   yield* Effect.addFinalizer(() => step(machine, () => {}))

@@ -34,6 +34,7 @@ import { inCharge } from "../../replicated/machine/engines.ts"
 import type { Evaluation } from "../../replicated/machine/Evaluator.ts"
 import { StateMachine } from "../../replicated/machine/StateMachine.ts"
 import { Machine } from "../../replicated/replica/core.ts"
+import { watchHandlers } from "../../replicated/machine/service/unrun.ts"
 import { Server } from "../../serve/mod.ts"
 import { OwnRoutes } from "../../serve/network/routes.ts"
 import { defaultName } from "../../serve/protocols.ts"
@@ -480,6 +481,7 @@ const make = Effect.fnUntraced(function* (given: TestClusterOptions) {
   if (!Number.isInteger(partitions) || partitions < 1 || partitions > buckets) {
     return yield* refused(`"partitions" is ${partitions}; use a whole number from 1 to ${buckets}`)
   }
+  yield* watchHandlers
   const all = startAll(first, Object.entries(others).map(([name, one]) => [name, inheriting(first, one)]), partitions)
   if ((yield* Events) !== undefined) {
     return yield* seed === undefined ? all : refused(`inside Simulation.run, pass "seed" to the simulation`)

@@ -10,6 +10,7 @@ import * as SchemaCodec from "../../../runtime/SchemaCodec.ts"
 import type * as messages from "../../wire/messages.ts"
 import { propsOf } from "./annotations.ts"
 import type { AnyContract, Provided, Uses } from "./Service.ts"
+import { expectRun } from "./unrun.ts"
 
 /**
  * One function per procedure, for handlers. The call belongs to the handler's log entry, so it fails only with the
@@ -92,10 +93,14 @@ const functionOf = (service: string, rpc: Rpc.Any): (payload: unknown) => Effect
   const refuse = (issue: SchemaIssue.Issue) =>
     die(`was called with a payload that does not match its Schema: ${SchemaIssue.makeFormatterDefault()(issue)}`)
   // `makeEffect` runs in the handler's fiber, so a default value gets its time and its random numbers from the log.
+  const what = `${service}.local.${procedure}`
   return (payload) =>
-    Effect.flatMap(
-      Effect.catch(payloadSchema.makeEffect(payload), refuse),
-      (made) => Effect.flatMap(dispatch(service, procedure, payloads().encode(made)), decode),
+    expectRun(
+      what,
+      Effect.flatMap(
+        Effect.catch(payloadSchema.makeEffect(payload), refuse),
+        (made) => Effect.flatMap(dispatch(service, procedure, payloads().encode(made)), decode),
+      ),
     )
 }
 
