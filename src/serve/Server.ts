@@ -34,6 +34,7 @@ import { check as checkServices } from "../replicated/replica/options.ts"
 import { inFlatMemory } from "../runtime/AsyncContext.ts"
 import { noPartitions } from "../partitions/contract.ts"
 import { ViewService } from "../services/view/mod.ts"
+import { runMode } from "../services/runMode.ts"
 import * as Application from "./Application.ts"
 import { ByzantineModule } from "./byzantine/module.ts"
 import { problemWithServices } from "./listedServices.ts"
@@ -152,7 +153,10 @@ const start = Effect.fnUntraced(
     const layer: Running = fixed !== undefined && toleratesByzantine(fixed)
       ? (yield* Effect.flatten(ByzantineModule)).layer(options, fixed)
       : Node.layer(options, fixed)
-    const warn = (self: Member) => Effect.forEach(cautionsOf(settings, self), (caution) => Effect.logWarning(caution))
+    const isSimulated = (yield* runMode) === "simulation"
+    const open = options.services.filter(({ open }) => open === true && !isSimulated).map(({ name }) => name)
+    const warn = (self: Member) =>
+      Effect.forEach(cautionsOf(settings, self, open), (caution) => Effect.logWarning(caution))
     const isJoining = settings.join.length > 0
     if (!isJoining) yield* warn(yield* selfOf(settings))
     const scope = yield* Scope.fork(yield* Effect.scope)

@@ -272,6 +272,14 @@ const withoutToken = ({ listen, token }: Settings, { clientPort }: Member): stri
       "change all data. Make a token (openssl rand -base64 32) and add this line to the settings of every node: " +
       'token = "…". Clients pass it as SYNOD_TOKEN'
 
+/** A proxy may stand before a port on loopback, so this holds there too. */
+const withOpenServices = ({ privateKey, token }: Settings, open: ReadonlyArray<string>): string | undefined =>
+  open.length === 0 || Option.isSome(token) || Option.isSome(privateKey)
+    ? undefined
+    : `this node has no token, although ${open.map((name) => `"${name}"`).join(", ")} should be open only through ` +
+      "middleware. So every caller can also use NeedsToken procedures, and read and change all rows past that middleware. " +
+      "Make a token (openssl rand -base64 32), and give it to every node as SYNOD_TOKEN"
+
 /** A cluster with keys has no operator, and refuses all access to rows. */
 const withoutOperatorToken = ({ operatorToken, privateKey, token }: Settings): string | undefined =>
   Option.isNone(token) || Option.isSome(operatorToken) || Option.isSome(privateKey)
@@ -297,8 +305,12 @@ const optionalTls = ({ tls }: Settings): string | undefined =>
     : `this node also talks without TLS, because the setting "tls" is optional, so others on the network can read and ` +
       "change its messages. Remove this setting once all nodes have certificates, or none has"
 
-/** The warnings, each with its cure. */
-export const cautionsOf = (settings: Settings, self: Member): ReadonlyArray<string> => {
+/** The warnings, each with its cure. `open` names the services that are open to guests. */
+export const cautionsOf = (
+  settings: Settings,
+  self: Member,
+  open: ReadonlyArray<string> = [],
+): ReadonlyArray<string> => {
   const { cluster, directory, members, secret } = settings
   const texts = {
     members: members.map(({ host }) => host).join(),
@@ -308,6 +320,7 @@ export const cautionsOf = (settings: Settings, self: Member): ReadonlyArray<stri
   }
   return [
     withoutToken(settings, self),
+    withOpenServices(settings, open),
     withoutOperatorToken(settings),
     optionalTls(settings),
     ...Object.entries(texts).map(([name, value]) => unseen(name, value)),
