@@ -27,6 +27,7 @@
 
 // Defining actors
 export * as Actor from "./actors/Actor.ts"
+export { Forbidden } from "./actors/Forbidden.ts"
 export * as Job from "./actors/Job.ts"
 export { JobFailed } from "./actors/JobFailed.ts"
 
@@ -71,6 +72,7 @@ export * as Transaction from "./replicated/client/transactions/Transaction.ts"
 export { TransactionAborted } from "./replicated/client/transactions/Attempt.ts"
 export { inFlatMemory, leaveAsyncContext } from "./runtime/AsyncContext.ts"
 
+export { runMode } from "./services/runMode.ts"
 // The cluster
 export * as Members from "./replicated/client/Members.ts"
 export * as NodeId from "./model/NodeId.ts"

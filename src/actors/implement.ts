@@ -23,6 +23,7 @@ import type { AnyJob } from "./Job.ts"
 import { asReplayed, type Ended } from "./jobs/declared.ts"
 import * as Queues from "./jobs/queues.ts"
 import { noteUser } from "./jobs/Work.ts"
+import { guarded, type Handler, type MayReach } from "./mayReach.ts"
 import type { Entry } from "./Outbox.ts"
 import { onDueOf } from "./onDue.ts"
 import { placementOf } from "./placement.ts"
@@ -43,6 +44,7 @@ export interface Definition extends Storage, Pick<ReplicatedService.Any, "open" 
   readonly uses?: ReadonlyArray<Usable>
   readonly handlers: ByName<Handle>
   readonly onResult?: ByName<Handle>
+  readonly mayReach?: MayReach
   readonly whenFull?: ByName<(payload: unknown, full: ReplicatedService.Fullness) => unknown>
 }
 
@@ -63,13 +65,14 @@ const forms = {
   provided: "object",
   whenFull: "object",
   open: "boolean",
+  mayReach: "function",
   version: "string",
 } as const
 
 const notRun = "it returned an Effect, which has not run; write yield* before it"
 
 /** Runs the handler of an actor as one of its service. */
-const handlerOf = (type: Type, handle: Handle, rpc: Rpc.Any, job: AnyJob | undefined) => {
+const handlerOf = (type: Type, handle: Handle, rpc: Rpc.Any, job: AnyJob | undefined): Handler => {
   const isReadOnly = Context.get(rpc.annotations, ReadOnly)
   // Any other Schema refuses an Effect by itself, or means it, as that of an Exit does.
   const takesAnything = SchemaAST.isVoid(propsOf(rpc).successSchema.ast)
@@ -161,7 +164,8 @@ export const implement = (actor: Usable, definition: Definition): ReplicatedServ
   const wrapped = Array.from(own.requests, ([tag, rpc]) => {
     const handle = all[tag]
     const job = answered.find(({ name }) => Admin.resultProcedureOf(name) === tag)
-    return [tag, handle && handlerOf(type, handle, rpc, job)]
+    const handler = handle && handlerOf(type, handle, rpc, job)
+    return [tag, handler && definition.mayReach ? guarded(type, rpc, definition.mayReach, handler) : handler]
   })
   const receivers = {
     actors: new Map([...others, { name, rpcs: own }].map(({ name, rpcs }) => [name, rpcs.requests])),

@@ -224,6 +224,18 @@ export interface Definition<
   readonly provided?: NoInfer<ProvidedSchemas<Rpcs>>
   readonly whenFull?: NoInfer<Service.WhenFull<Rpcs>>
   readonly open?: boolean
+  /**
+   * Whether the caller may use this actor. It runs before the handler of each call, read and live query of a client, and can
+   * only read. If it returns false, the request fails with `Forbidden`, which must be an error of the middleware. Messages,
+   * timers, direct calls and `NeedsToken` procedures skip it. Default: every caller may reach every key.
+   */
+  readonly mayReach?: NoInfer<
+    (self: Own<Key, State["Type"], Rpcs> & OwnTables<Tables>, procedure: Rpcs["_tag"]) => Service.Body<
+      boolean,
+      never,
+      Service.Using<Name | Used["name"]> | RpcMiddleware.Provides<Rpc.Middleware<Rpcs>>
+    >
+  >
   readonly version?: string
 }
 
