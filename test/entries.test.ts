@@ -16,7 +16,18 @@ it("the tarball has the entries of a clone", () => {
   expect(read("package.json").exports).toEqual(Object.fromEntries(built))
 })
 
-const ofManual = [".", "./cli", "./serve", "./role", "./protocols", "./variants", "./testing", "./effect", "./atom"]
+const ofManual = [
+  ".",
+  "./cli",
+  "./serve",
+  "./role",
+  "./protocols",
+  "./variants",
+  "./testing",
+  "./effect",
+  "./atom",
+  "./oidc",
+]
 const exported = new Set(namesOf(...ofManual))
 
 /** These mean something else on the pages: a function of Effect, a method of a log, a field of a test, and a command. */

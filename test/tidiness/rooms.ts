@@ -123,6 +123,7 @@ export const rooms: ReadonlyArray<Room> = [
     "log formats",
   ]),
   room("root entry", ["actors", ...services, ...contracts], { files: /^src\/mod\.ts$/ }),
+  room("oidc", ["root entry"]),
   room("manifest", [], { files: /^package\.json$/ }),
   room("serve", [...services, ...protocols, "trace", "internal", "log formats", "manifest"]),
   // Users import the subjects of the stores from this entry, so it reaches up for them.
