@@ -7,34 +7,14 @@ import { Schema } from "effect"
 import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Table from "../model/Table.ts"
-import { Cursor, Key } from "../model/table/Key.ts"
 import { NeedsToken, ReadOnly } from "../replicated/machine/service/annotations.ts"
 import * as ReplicatedService from "../replicated/ReplicatedService.ts"
+import { reserved } from "./contract.ts"
+import { List } from "./list.ts"
 import { Entry, EntryKey } from "./Outbox.ts"
 
-/** The names of these procedures begin with it, and no name of an actor's own may. */
-export const reserved = "_"
-
-const bound = Schema.optional(Key)
-
-/** A range of actors. */
-export const Listing = Schema.Struct({
-  ...Table.Paging.fields,
-  index: Schema.optional(Schema.String),
-  reverse: Schema.optional(Schema.Boolean),
-  equals: bound,
-  prefix: bound,
-  gt: bound,
-  gte: bound,
-  lt: bound,
-  lte: bound,
-})
-
-/** The keys of one partition, with their places in the order of all. */
-export const Listed = Schema.Struct({ ...Table.Page(Schema.Json).fields, positions: Schema.Array(Cursor) })
-
 export const Procedures = RpcGroup.make(
-  Rpc.make("_list", { payload: Listing, success: Listed }).annotate(ReadOnly, true),
+  List,
   Rpc.make("_messages", {
     payload: { ...Table.Paging.fields, onlyFaulty: Schema.Boolean },
     success: Table.Page(Entry),

@@ -12,12 +12,14 @@ import { partAt } from "../model/storable/Storable.ts"
 import { propsOf } from "../replicated/machine/service/annotations.ts"
 import { BucketOf } from "../replicated/machine/service/Placement.ts"
 import * as ReplicatedService from "../replicated/ReplicatedService.ts"
-import * as Admin from "./admin.ts"
 import { type Address, type Message, withTurn } from "./Current.ts"
 import { listing } from "./list.ts"
 import { PartitionKey } from "./PartitionKey.ts"
 import * as PayloadMigrations from "./PayloadMigrations.ts"
 import type { Actor, Options, Usable } from "./types.ts"
+
+/** The names of Synod's own procedures (`admin.ts`) begin with it, and no name of an actor's own may. */
+export const reserved = "_"
 
 /** A procedure without its types. */
 export type AnyRpc = Rpc.Rpc<string, Schema.Top, Schema.Top, Schema.Top>
@@ -61,9 +63,9 @@ export const addressed = (keys: ActorKeys, rpc: Rpc.Any): AnyRpc => {
 type Method = (payload: unknown, options?: unknown) => unknown
 
 const checkNames = (name: string, { requests }: ReplicatedService.AnyContract["rpcs"]): void => {
-  const taken = requests.keys().find((tag) => tag.startsWith(Admin.reserved))
+  const taken = requests.keys().find((tag) => tag.startsWith(reserved))
   if (taken === undefined) return
-  throw new TypeError(`the actor "${name}" has a procedure "${taken}"; only Synod's own begin with "${Admin.reserved}"`)
+  throw new TypeError(`the actor "${name}" has a procedure "${taken}"; only Synod's own begin with "${reserved}"`)
 }
 
 const checkMigrations = (name: string, rpcs: ReplicatedService.AnyContract["rpcs"]): void => {

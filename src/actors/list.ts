@@ -3,23 +3,50 @@
  *
  * @module
  */
-import { Effect } from "effect"
+import { Effect, Schema } from "effect"
+import * as Rpc from "effect/rpc/Rpc"
+import * as RpcGroup from "effect/rpc/RpcGroup"
 import { once } from "../internal/memoize.ts"
 import { checkOptions } from "../internal/options.ts"
-import { rangeForms } from "../model/table/Key.ts"
+import * as Table from "../model/Table.ts"
+import { Cursor, Key, rangeForms } from "../model/table/Key.ts"
 import { each } from "../replicated/client/partitions/each.ts"
 import { merged } from "../replicated/client/partitions/pages.ts"
-import * as Admin from "./admin.ts"
+import { NeedsToken, ReadOnly } from "../replicated/machine/service/annotations.ts"
+import * as ReplicatedService from "../replicated/ReplicatedService.ts"
 import type { ListOptions } from "./types.ts"
+
+const bound = Schema.optional(Key)
+
+/** A range of actors. */
+export const Listing = Schema.Struct({
+  ...Table.Paging.fields,
+  index: Schema.optional(Schema.String),
+  reverse: Schema.optional(Schema.Boolean),
+  equals: bound,
+  prefix: bound,
+  gt: bound,
+  gte: bound,
+  lt: bound,
+  lte: bound,
+})
+
+/** The keys of one partition, with their places in the order of all. */
+export const Listed = Schema.Struct({ ...Table.Page(Schema.Json).fields, positions: Schema.Array(Cursor) })
+
+/** It stands apart from those of `admin.ts`, so that a page with a contract bundles no outbox. */
+export const List = Rpc.make("_list", { payload: Listing, success: Listed })
+  .annotate(ReadOnly, true)
+  .annotate(NeedsToken, true)
 
 const forms = { ...rangeForms, limit: "number" } as const
 
 export const listing = (name: string): (options?: ListOptions) => Effect.Effect<unknown, unknown, unknown> => {
-  const admin = once(() => Admin.contractOf(name))
+  const contract = once(() => ReplicatedService.contract(name, { rpcs: RpcGroup.make(List) }))
   return (options = {}) => {
     checkOptions(`${name}.list`, options, forms, "all")
     const { limit = 100, reverse } = options
-    const pages = each(() => Effect.flatMap(admin().client, ({ _list }) => _list({ ...options, limit })))
+    const pages = each(() => Effect.flatMap(contract().client, ({ _list }) => _list({ ...options, limit })))
     return Effect.map(pages, (all) => merged(all, limit, reverse))
   }
 }
