@@ -87,7 +87,7 @@ export class Closed extends Schema.TaggedError<Closed>()("Closed", {
 const maxReasonBytes = 123
 
 /** The problem, cut to fit into a close frame. */
-export const reasonOf = ({ problem }: Closed): string => {
+export const reasonOf = ({ problem }: Pick<Closed, "problem">): string => {
   const { read } = new TextEncoder().encodeInto(problem, new Uint8Array(maxReasonBytes))
   return problem.slice(0, read)
 }

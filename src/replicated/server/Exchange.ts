@@ -22,6 +22,7 @@ import {
   type Verdict,
   verdictOn,
 } from "./admission.ts"
+import { explanationFor } from "./explanation.ts"
 import { forwardRequest, isForOtherNode } from "./forwarding.ts"
 import { nameOf } from "./Guests.ts"
 import { type DirectJob, type HttpClient, kindOf, ownerOf, routeFailed } from "./HttpClient.ts"
@@ -147,8 +148,10 @@ export class Exchange implements DirectJob {
     this.isRefused = true
     refused(why, problem, open.address)
     const say = () => {
-      sendProblem(outgoing, status, problem)
-      if (!incoming.complete) deadlines.set(open, lingerMs, destroy)
+      const explanation = explanationFor(incoming, status, problem)
+      if (explanation === undefined) sendProblem(outgoing, status, problem)
+      else incoming.socket.end(explanation)
+      if (explanation !== undefined || !incoming.complete) deadlines.set(open, lingerMs, destroy)
     }
     if (isGuess === true) guesses.wrong(open.address, say)
     else say()
