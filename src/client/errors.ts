@@ -13,6 +13,7 @@
  * - "Defect": its handler or its middleware has a bug.
  * - "BadPayload": the key or the payload does not match its Schema.
  * - "TooLarge": the request or its answer is too long.
+ * - "NotReadOnly": a live query needs a procedure with the annotation `ReadOnly`.
  * - "Outdated": the nodes run a version that this code does not fit. Load the page again.
  * - "NotOpen": the procedure is internal, or needs the nodes' token.
  * - "OriginRefused": the node does not let pages of this origin connect.
@@ -27,6 +28,7 @@ export type FailureCode =
   | "Defect"
   | "BadPayload"
   | "TooLarge"
+  | "NotReadOnly"
   | "Outdated"
   | "NotOpen"
   | "OriginRefused"
@@ -46,7 +48,7 @@ export class SynodError<out E = unknown> extends Error {
   readonly declared: E | undefined
 
   constructor(code: Code, message: string, details: { readonly declared?: E; readonly cause?: unknown } = {}) {
-    super(message, details)
+    super(message, details.cause === undefined ? {} : details)
     this.code = code
     this.declared = details.declared
   }

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { Schema } from "effect"
+import type { DateTime, Option, Pipeable, Redacted, Schema } from "effect"
 import type * as Rpc from "effect/rpc/Rpc"
 import type * as RpcGroup from "effect/rpc/RpcGroup"
 import type { Outcome, SynodError } from "./errors.ts"
@@ -24,6 +24,8 @@ export type Snapshot<A, E = unknown> =
 
 /** A live query. It runs while it has a listener, and for two more seconds. All of one client change together. */
 export interface Live<out A, out E = unknown> extends Store<Snapshot<A, E>> {
+  /** Names the query. Equal queries have equal keys, in any client. */
+  readonly key: string
   /** Resolves with the first snapshot that is not "loading". It runs the query until then, and never rejects. */
   readonly ready: () => Promise<Snapshot<A, E>>
   /** Asks again after a failure. */
@@ -43,18 +45,12 @@ export interface LivePages<out Row, out E = unknown> extends Live<Rows<Row>, E> 
   readonly loadMore: () => void
 }
 
-/** The options of a call. */
-export interface CallOptions<in A = never, in E = never> {
-  /** Hears the outcome as soon as it is known, before the live queries show it. */
-  readonly onOutcome?: ((outcome: Outcome<A, E>) => void) | undefined
-}
-
 /** A procedure of one actor or service. Equal names and keys give the same function. */
 export interface Procedure<in Payload, out A, out E = unknown> {
   /** Resolves once the live queries show the call. Rejects with a `SynodError`. */
   (payload: Payload): Promise<A>
   /** The same call, with its errors in its type. It never rejects. */
-  readonly try: (payload: Payload, options?: CallOptions<A, E>) => Promise<Outcome<A, E>>
+  readonly try: (payload: Payload) => Promise<Outcome<A, E>>
   /** Follows a read-only procedure. Equal payloads give the same object. */
   readonly live: (payload: Payload) => Live<A, E>
   /** Follows a procedure that takes `Table.Paging`, and answers with a `Table.Page`. `limit` rows are loaded at a time. */
@@ -85,8 +81,8 @@ export interface Controls {
   readonly connection: Store<Connection>
   /** A number that rises with each change of the user. */
   readonly user: Store<number>
-  /** Call it after signing in or out. It drops all of the last user's answers and calls, and asks for a new token. */
-  readonly changeUser: () => void
+  /** Call it after signing in or out. If the next token is another user's, all answers and calls of the last one are dropped. */
+  readonly refreshToken: () => void
   /** Ends all calls and live queries, and closes the sockets. */
   readonly close: () => Promise<void>
 }
@@ -94,9 +90,19 @@ export interface Controls {
 /** A value as JSON carries it. */
 export type JsonOf<A> = unknown extends A ? A
   : A extends string | number | boolean | null ? A
-  : A extends bigint | Date | URL | Uint8Array ? string
+  : A extends bigint | Date | URL | Uint8Array | DateTime.DateTime ? string
   : A extends undefined | void ? null
-  : { readonly [Name in keyof A]: JsonOf<A[Name]> }
+  : A extends Option.Some<infer Value> ? { readonly _tag: "Some"; readonly value: JsonOf<Value> }
+  : A extends Option.None<unknown> ? { readonly _tag: "None" }
+  : A extends ReadonlyMap<infer Key, infer Value> ? ReadonlyArray<readonly [JsonOf<Key>, JsonOf<Value>]>
+  : A extends ReadonlySet<infer Value> ? ReadonlyArray<JsonOf<Value>>
+  : A extends Redacted.Redacted<infer Value> ? JsonOf<Value>
+  // Effect's other data types choose their own JSON.
+  : A extends Pipeable.Pipeable ? Schema.Json
+  : A extends ReadonlyArray<infer Item> ? Item[] extends A ? ReadonlyArray<JsonOf<Item>> : JsonOfParts<A>
+  : JsonOfParts<A>
+
+type JsonOfParts<A> = { readonly [Name in keyof A]: JsonOf<A[Name]> }
 
 type Encoded<S> = S extends Schema.Constraint ? JsonOf<S["Encoded"]> : never
 
@@ -108,15 +114,24 @@ type Procedures<Rpcs extends Rpc.Any> = {
   readonly [R in Rpcs as R["_tag"]]: Procedure<PayloadOf<R>, Encoded<Rpc.SuccessSchema<R>>, Encoded<Rpc.ErrorSchema<R>>>
 }
 
-type RpcsOf<Contract> = Contract extends { readonly rpcs: infer Group } ? RpcGroup.Rpcs<Group> : never
+type RpcsOf<Value> = Value extends { readonly rpcs: infer Group } ? RpcGroup.Rpcs<Group> : never
 
-type NameOf<Contract> = Contract extends
-  { readonly name: infer Name extends string; readonly rpcs: object; readonly live: object } ? Name
+interface Contract {
+  readonly name: string
+  readonly rpcs: object
+  readonly live: object
+}
+
+/** A built-in service has no name in its type, so the name of its export stands in. */
+type NameOf<Value, Export> = Value extends Contract ? string extends Value["name"] ? Export : Value["name"] : never
+
+type Contracts<App> = { [Export in keyof App as NameOf<App[Export], Export>]: App[Export] }
+
+/** A module may export an actor beside its implementation, which is a service of the same name. */
+type Member<Named, Actor = Extract<Named, { readonly _tag: "Actor" }>> = [Actor] extends [never]
+  ? Procedures<RpcsOf<Named>>
+  : Actor extends { readonly live: (key: infer Key) => unknown } ? (key: Key) => Procedures<RpcsOf<Actor>>
   : never
 
-type Member<Contract> = Contract extends { readonly _tag: "Actor"; readonly live: (key: infer Key) => unknown }
-  ? (key: Key) => Procedures<RpcsOf<Contract>>
-  : Procedures<RpcsOf<Contract>>
-
 /** The client of an application. `App` has its contracts, as does `typeof import("./contracts.ts")`. */
-export type Client<App> = Controls & { readonly [Export in keyof App as NameOf<App[Export]>]: Member<App[Export]> }
+export type Client<App> = Controls & { readonly [Name in keyof Contracts<App>]: Member<Contracts<App>[Name]> }

@@ -147,6 +147,7 @@ export const rooms: ReadonlyArray<Room> = [
   room("testing/conformance", ["testing/loopback", "testing/simulation", "testing/checking", ...protocols]),
   room("test actor", ["actors", "serve", ...services, "runtime", "model"], { files: /^src\/testing\/actor\// }),
   room("testing/cluster", [
+    "client",
     "test actor",
     "testing/simulation",
     "actors",

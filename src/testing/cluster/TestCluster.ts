@@ -46,6 +46,7 @@ import { forFree } from "../simulation/Processor.ts"
 import { startFreeRun } from "../simulation/Run.ts"
 import { jobsIn, problemWithWorkers, type TestJob, type TestWorkers, withWorkers } from "./jobs.ts"
 import * as SimulatedKeys from "./keys.ts"
+import { pageHost, PageHosts } from "./pageHost.ts"
 import * as Site from "./Site.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -375,7 +376,9 @@ const startCluster = Effect.fnUntraced(function* (
   const client = yield* isByzantine
     ? SimulatedKeys.client(nodes, site.reach)
     : makeRouted(nodes.map(hostOf).map(site.reach), {}, abroad)
-  return Context.make(ReplicatedClient, client).pipe(Context.add(TestCluster, {
+  const host = pageHost({ transports: nodes.map(hostOf).map(site.reach), transportTo: abroad })
+  const clients = Context.add(Context.make(PageHosts, Effect.setContext(host, context)), ReplicatedClient, client)
+  return clients.pipe(Context.add(TestCluster, {
     nodes: names,
     leader: leaderOf(names, site),
     crash: (node) => site.crash(NodeId.make(node)),

@@ -1,0 +1,157 @@
+/**
+ * A client without its types: it puts calls, live queries and routes together, and reports on its connection.
+ *
+ * @module
+ */
+import { Calls } from "./Calls.ts"
+import { SynodError } from "./errors.ts"
+import type { Cancel, Host } from "./Host.ts"
+import type { Invocation, Result } from "./Invocation.ts"
+import { LiveQueries } from "./LiveQueries.ts"
+import type { Route } from "./Route.ts"
+import { Router } from "./Router.ts"
+import { Cell } from "./stores.ts"
+import { type GetToken, type Token, Tokens } from "./Tokens.ts"
+import type { Connection } from "./types.ts"
+import type { View, ViewParts } from "./views.ts"
+
+export interface CoreOptions {
+  readonly token: GetToken
+  readonly timeoutMs: number
+}
+
+export class Core implements ViewParts {
+  readonly connection: Cell<Connection> = new Cell<Connection>({ status: "idle", error: undefined, isOutdated: false })
+  readonly user: Cell<number> = new Cell(0)
+  readonly views: Set<View<unknown>> = new Set()
+  readonly host: Host
+  readonly tokens: Tokens
+  readonly router: Router
+  readonly liveQueries: LiveQueries
+  closed: SynodError<never> | undefined
+  private readonly calls: Calls
+  private readonly timeoutMs: number
+  private wasConnected = false
+  private isOutdated = false
+  /** Why the nodes do not accept this client, until one does. */
+  private refusal: SynodError<never> | undefined
+  private isReportDue = false
+  private stopWaking: Cancel | undefined
+
+  constructor(host: Host, { timeoutMs, token }: CoreOptions) {
+    const onChange = () => this.reportSoon()
+    const tokens = new Tokens(token, host)
+    const router = new Router({
+      host,
+      tokens,
+      onChange,
+      onUnreachable: (route) => this.liveQueries.recall(route),
+    })
+    this.host = host
+    this.timeoutMs = timeoutMs
+    this.tokens = tokens
+    this.router = router
+    this.calls = new Calls({ host, tokens, router, timeoutMs })
+    this.liveQueries = new LiveQueries({ host, router, onChange, onError: (error) => this.noteError(error) })
+    tokens.subscribe((latest, isNewUser) => this.takeToken(latest, isNewUser))
+  }
+
+  /** Gives the result of a call once the live queries show it. Returns a function that gives up. */
+  call(invocation: Invocation, then: (result: Result) => void): Cancel {
+    const dueMs = this.host.nowMs() + this.timeoutMs
+    const finish = (result: Result, writtenAt?: Route) => {
+      if (result instanceof SynodError) this.noteError(result)
+      if (writtenAt === undefined) then(result)
+      else this.awaitShown(writtenAt, dueMs, () => then(result))
+    }
+    if (this.closed === undefined) return this.calls.make(invocation, finish)
+    finish(this.closed)
+    return () => {}
+  }
+
+  close(): void {
+    if (this.closed !== undefined) return
+    this.closed = new SynodError("Closed", "the client is closed")
+    this.calls.close(this.closed)
+    this.restartViews()
+    this.tokens.close()
+    for (const route of this.router.routes) route.close()
+    this.report()
+  }
+
+  /** The call has taken effect, so it succeeds at its deadline even if the live queries are not back. */
+  private awaitShown(route: Route, dueMs: number, then: () => void): void {
+    const cancelDeadline = this.host.after(Math.max(0, dueMs - this.host.nowMs()), () => {
+      cancelWait()
+      then()
+    })
+    const cancelWait = this.liveQueries.whenShown(route, () => {
+      cancelDeadline()
+      then()
+    })
+  }
+
+  private takeToken(token: Token, isNewUser: boolean): void {
+    this.calls.latestToken = token
+    this.reportSoon()
+    if (!isNewUser) return
+    this.user.value++
+    this.restartViews(() => this.calls.changeUser())
+    this.user.notify()
+  }
+
+  /** No listener runs while any view has an old answer. */
+  private restartViews(then?: () => void): void {
+    const views = [...this.views]
+    this.liveQueries.together(() => views.forEach((view) => view.restart()))
+    then?.()
+    for (const view of views) view.notify()
+  }
+
+  // The state of the connection.
+
+  private noteError(error: SynodError<never>): void {
+    this.isOutdated ||= error.code === "Outdated"
+    if (error.code === "OriginRefused" || error.code === "TokenRefused") this.refusal = error
+    this.reportSoon()
+  }
+
+  /** A listener must not run in the middle of a change, or during the render that has started a query. */
+  private reportSoon(): void {
+    if (this.isReportDue) return
+    this.isReportDue = true
+    this.host.soon(() => {
+      this.isReportDue = false
+      this.report()
+    })
+  }
+
+  private report(): void {
+    const { routes } = this.router
+    const isOpen = routes.some((route) => route.isOpen)
+    this.wasConnected ||= isOpen
+    if (isOpen) this.refusal = undefined
+    const problem = routes.map((route) => route.problem).find((one) => one !== undefined) ?? this.liveQueries.outage
+    const status = this.statusOf(problem !== undefined || (!isOpen && routes.some((route) => route.isOpening)), isOpen)
+    this.listenForWaking(status !== "idle" && status !== "closed")
+    const error = problem ?? this.refusal
+    const last = this.connection.value
+    if (last.status === status && last.error?.message === error?.message && last.isOutdated === this.isOutdated) return
+    this.connection.value = { status, error, isOutdated: this.isOutdated }
+    this.connection.notify()
+  }
+
+  private statusOf(isWaiting: boolean, isOpen: boolean): Connection["status"] {
+    if (this.closed !== undefined) return "closed"
+    if (isWaiting) return this.wasConnected ? "reconnecting" : "connecting"
+    return isOpen ? "connected" : "idle"
+  }
+
+  private listenForWaking(isNeeded: boolean): void {
+    if (isNeeded) this.stopWaking ??= this.host.onWake(() => this.router.routes.forEach((route) => route.wake()))
+    else {
+      this.stopWaking?.()
+      this.stopWaking = undefined
+    }
+  }
+}

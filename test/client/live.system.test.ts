@@ -1,0 +1,179 @@
+/** The live queries of a page's client, on a test cluster. */
+import { expect, it } from "vitest"
+import { Clock, Effect, Fiber, Random } from "effect"
+import { TestCluster } from "../../src/testing/mod.ts"
+import { inShop, openPage, record, until, wait } from "./fixture.ts"
+import { Shelf } from "./shop.ts"
+
+const key = { shop: "corner", name: "top" }
+const shops = Array.from({ length: 6 }, (_, at) => `shop ${at}`)
+
+it(
+  "keeps a query through an unmount and a mount, and ends it soon after its last listener",
+  inShop(function* () {
+    const { device, synod } = yield* openPage()
+    const count = synod.Shelf(key).Count.live()
+    expect(synod.Shelf({ name: "top", shop: "corner" }).Count.live()).toBe(count)
+    const unsubscribe = count.subscribe(() => {})
+    const first = yield* wait(count.ready())
+    const asked = device.sent.length
+    unsubscribe()
+    count.subscribe(() => {})()
+    expect([count.get(), device.sent.length]).toEqual([first, asked])
+    yield* Effect.sleep("3 seconds")
+    expect([count.get().status, device.count("Unwatch"), device.dials]).toEqual(["loading", 1, 1])
+  }),
+)
+
+it(
+  "keeps its answers while it reconnects, and reports that it does",
+  inShop(function* () {
+    const { device, synod } = yield* openPage()
+    const states: Array<string> = []
+    synod.connection.subscribe(() => states.push(synod.connection.get().status))
+    const shown = record(synod.Shelf(key).Count.live())
+    yield* until(() => shown.length === 1)
+    device.isOffline = true
+    device.cut()
+    yield* Effect.sleep("10 seconds")
+    expect(synod.connection.get()).toMatchObject({ status: "reconnecting", error: { code: "Unavailable" } })
+    expect(device.dials).toBeLessThan(20)
+
+    yield* (yield* Shelf.client)(key).Add({ count: 5 })
+    device.isOffline = false
+    device.isHidden = true
+    device.wake()
+    yield* until(() => shown.length === 2)
+    expect(shown.map(({ data }) => data)).toEqual([0, 5])
+    expect(states.filter((state, at) => state !== states[at - 1])).toEqual([
+      "connecting",
+      "connected",
+      "reconnecting",
+      "connected",
+    ])
+  }),
+)
+
+it(
+  "notices a dead socket after its device has slept, and never suspects one that is merely quiet",
+  inShop(function* () {
+    const { device, synod } = yield* openPage()
+    const shown = record(synod.Shelf(key).Count.live())
+    yield* Effect.sleep("15 seconds")
+    expect(device.dials).toBe(1)
+    device.sleep(8 * 3_600_000)
+    yield* (yield* Shelf.client)(key).Add({ count: 5 })
+    const wokenMs = yield* Clock.currentTimeMillis
+    device.wake()
+    yield* until(() => shown.at(-1)?.data === 5)
+    expect((yield* Clock.currentTimeMillis) - wokenMs).toBeLessThan(2500)
+  }),
+)
+
+it(
+  "shows a declared error until the state has changed, and refuses a procedure that writes",
+  inShop(function* () {
+    const { synod } = yield* openPage()
+    const { Add, Stock, Take } = synod.Shelf(key)
+    const shown = record(Stock.live())
+    yield* until(() => shown.length === 1)
+    yield* wait(Add({ count: 2 }))
+    expect(shown.map(({ data, error }) => data ?? error?.declared)).toEqual([{ _tag: "Empty", count: 0 }, 2])
+    expect((yield* wait(Take.live().ready())).error?.code).toBe("NotReadOnly")
+  }),
+)
+
+it(
+  "shows one moment and its own writes, through lost sockets, a new leader and a split",
+  inShop(function* () {
+    const { device, synod } = yield* openPage({ timeoutMs: 60_000 })
+    const cluster = yield* TestCluster
+    const countOf = (shop: string, name: string) => synod.Shelf({ shop, name }).Count.live()
+    const sums = new Set<number>()
+    for (const shop of shops) {
+      const both = [countOf(shop, "top"), countOf(shop, "low")]
+      for (const one of both) one.subscribe(() => sums.add(both.reduce((sum, { get }) => sum + (get().data ?? NaN), 0)))
+    }
+    let isOver = false
+    const moving = yield* Effect.forkScoped(Effect.forEach(shops, (shop) =>
+      Effect.promise(async () => {
+        for (let moved = 1; !isOver; moved++) {
+          await synod.Shelf({ shop, name: "top" }).Move({ to: "low" })
+          expect(countOf(shop, "low").get().data).toBe(moved)
+        }
+      }), { concurrency: "unbounded" }))
+    yield* Effect.replicateEffect(Effect.delay(Effect.sync(() => device.cut()), 130), 5)
+    yield* cluster.restart(yield* cluster.leader)
+    yield* TestCluster.split
+    yield* Effect.sleep(500)
+    isOver = true
+    yield* Fiber.join(moving)
+    expect(sums.difference(new Set([NaN]))).toEqual(new Set([0]))
+    expect(device.lines.size).toBe(2)
+  }),
+)
+
+it(
+  "goes on while another partition is down, and catches up afterwards",
+  inShop(function* () {
+    const { synod } = yield* openPage()
+    const other = (yield* TestCluster).other("partition-1")
+    const shelves = shops.map((shop) => synod.Shelf({ shop, name: "top" }))
+    const counts = shelves.map(({ Count }) => record(Count.live()))
+    yield* until(() => counts.every(({ length }) => length === 1))
+    const { crash, nodes, restart } = yield* Effect.provide(TestCluster, other)
+    yield* Effect.forEach(nodes, crash)
+
+    const startMs = yield* Clock.currentTimeMillis
+    const calls = shelves.map(({ Add }) => Add.try({ count: 1 }))
+    expect((yield* wait(Promise.race(calls))).status).toBe("success")
+    expect((yield* Clock.currentTimeMillis) - startMs).toBeLessThan(1000)
+    const outcomes = yield* wait(Promise.all(calls))
+    expect(new Set(outcomes.map(({ status }) => status === "success"))).toEqual(new Set([true, false]))
+    expect(counts.map((shown) => shown.at(-1)?.data)).toEqual(outcomes.map(({ data }) => data ?? 0))
+    expect(synod.connection.get().status).toBe("reconnecting")
+
+    yield* Effect.forEach(nodes, restart, { concurrency: "unbounded" })
+    yield* until(() => synod.connection.get().status === "connected")
+    const totals = yield* wait(Promise.all(shelves.map(({ Add }) => Add({ count: 1 }))))
+    expect(counts.map((shown) => shown.at(-1)?.data)).toEqual(totals)
+  }, { partitions: 2 }),
+)
+
+it(
+  "shows the first rows of a list without gaps or repeats, whatever is written and loaded meanwhile",
+  inShop(function* () {
+    const { device, synod } = yield* openPage()
+    const { Erase, Notes, Write } = synod.Shelf(key)
+    const list = Notes.pages({ limit: 3 })
+    const shown = record(list)
+    const twin = new Set<number>()
+    const moments = [""]
+    for (let step = 0; step < 120; step++) {
+      const start = yield* Random.nextIntBetween(0, 200)
+      const ids = Array.from({ length: yield* Random.nextIntBetween(1, 16) }, (_, at) => start + at)
+      const isWrite = (yield* Random.next) < 0.6
+      if ((yield* Random.next) < 0.3) list.loadMore()
+      if ((yield* Random.next) < 0.1) device.cut()
+      const call = isWrite ? Write({ notes: ids.map((id) => ({ id, text: "" })) }) : Erase({ ids })
+      if ((yield* Random.next) < 0.3) list.loadMore()
+      for (const id of ids) isWrite ? twin.add(id) : twin.delete(id)
+      const all = [...twin].sort((a, b) => a - b)
+      moments.push(all.map((id) => `${id} `).join(""))
+      yield* wait(call)
+      const { hasMore, rows } = list.get().data ?? expect.unreachable()
+      expect(rows.map(({ id }) => id), `step ${step}`).toEqual(all.slice(0, rows.length))
+      expect(hasMore).toBe(rows.length < all.length)
+    }
+    for (const { data } of shown) {
+      const text = data?.rows.map(({ id }) => `${id} `).join("") ?? "no rows"
+      expect(moments.some((moment) => moment.startsWith(text)), text).toBe(true)
+    }
+    while (list.get().data?.hasMore === true) {
+      list.loadMore()
+      expect(list.get().data?.isLoadingMore).toBe(true)
+      yield* until(() => list.get().data?.isLoadingMore === false)
+    }
+    expect(list.get().data?.rows).toHaveLength(twin.size)
+  }),
+)
