@@ -5,7 +5,7 @@ import { Config, Console, Effect } from "effect"
 import { WebSocketClient } from "@synod/synod"
 import { Stock } from "./service.ts"
 
-// `dev` takes the nodes' token from this file too.
+// The tasks `dev` and `start` take the nodes' token from this file too.
 if (existsSync(".env")) process.loadEnvFile()
 
 const visit = Effect.gen(function* () {

@@ -37,7 +37,12 @@ const json = (value: unknown): string => `${JSON.stringify(value, null, 2)}\n`
 
 /** Each task's arguments for Node and for Deno, and what it does. */
 const tasks = [
-  ["start", "node main.ts start", "deno run -A main.ts start", "a cluster of three nodes on this machine"],
+  [
+    "start",
+    "node --env-file-if-exists=.env main.ts start",
+    "deno run -A --env-file main.ts start",
+    "a cluster of three nodes on this machine",
+  ],
   ["client", "node client.ts", "deno run -A client.ts", "calls it, from another terminal"],
   ["test", "node --test", "deno test -A", "the tests"],
   ["types", "tsc", "deno check", "the types"],

@@ -217,7 +217,7 @@ world("while middleware cannot decide, calls are unavailable and queries wait", 
   }))
 
 world(
-  "queries whose token comes from the client's middleware get a new one when they are denied",
+  "queries and watches whose token comes from the client's middleware get a new one when they are denied",
   (log) =>
     Effect.gen(function* () {
       const { provider, withClient } = yield* setUp(log, { hasProvider: false })
@@ -228,13 +228,18 @@ world(
         }))
       yield* Effect.gen(function* () {
         const one = yield* collect(Counter.live.Count())
+        const changes = yield* collect(Stream.map(Counter.watch(), ({ changes }) => changes[0]))
         const both = yield* collect(Live.all({ a: Counter.live.Count(), b: Counter.live.Count() }))
         yield* Effect.andThen(Effect.delay(add, "150 seconds"), Live.caughtUp)
         expect(one).toEqual(["0 for ann", "1 for ann"])
         expect(both).toEqual(one.map((count) => ({ a: count, b: count })))
+        expect(changes).toEqual([1])
         const query = yield* failureOf(Counter.live.Count())
+        const watch = yield* failureOf(Counter.watch())
+        yield* Effect.sleep("1 second")
         provider.user = null
         expect(yield* Fiber.join(query)).toEqual(new SignedOut())
+        expect(yield* Fiber.join(watch)).toEqual(new SignedOut())
       }).pipe(Effect.provide(withToken), withClient)
     }),
 )

@@ -31,7 +31,7 @@ import type * as messages from "../wire/messages.ts"
 import { concern, type Position, type Topics } from "../wire/watches.ts"
 import type { Procedure } from "./calls.ts"
 import type { CallError, QueryError, WatchError } from "./errors.ts"
-import { preparers } from "./freshHeaders.ts"
+import { type DeniedWatch, isDeniedWatch, preparers, watchWithFreshHeaders } from "./freshHeaders.ts"
 import { ReplicatedClient } from "./ReplicatedClient.ts"
 import type { ReplicatedClientService } from "./ReplicatedClientService.ts"
 import { type Enclosing, inTransaction } from "./transactions/Current.ts"
@@ -256,27 +256,31 @@ const watching = <Rpcs extends Rpc.Any, Change>(definition: Definition<Rpcs, Cha
   const { changes, name: service, topics: topicsOf } = definition
   const stub = makeStub(service, Middleware.watchOf(definition))
   const several = SchemaCodec.make(Schema.Array(changes))
-  const typed = (error: WatchError): Effect.Effect<unknown, unknown> =>
-    error._tag === "Rejected" && error.denial !== undefined
-      ? Effect.flip(stub.decode({ _tag: "Failure", error: error.denial }))
-      : Effect.succeed(error)
+  const typed = ({ denial }: DeniedWatch): Effect.Effect<never, unknown> =>
+    Effect.flatMap(Effect.flip(stub.decode({ _tag: "Failure", error: denial })), Effect.fail)
   return (
     given: WatchOptions = {},
   ): Stream.Stream<Changes<Change>, unknown, ReplicatedClient> => {
     checkOptions(`${service}.watch`, given, watchForms)
     const { after, from, headers, ...options } = given
     const { progress = false, topics } = options
-    const start = after === undefined ? from ?? null : after.index + 1
     const concerns = (change: Change) => topics === undefined || concern(topics, topicsOf?.(change))
-    // The client's middleware runs once, before the watch begins.
-    const opened = withClient((client, context) =>
-      stub.bind(context)({ topics }, { headers }, ({ headers, span }) =>
-        Effect.succeed(Stream.catch(
-          client.watch(service, start, { ...options, epoch: after?.epoch, headers, span }),
-          (error) => Stream.fromEffect(Effect.flatMap(typed(error), Effect.fail)),
-        )))
+    const prepare = Effect.contextWith((context: Context.Context<never>) =>
+      stub.bind(context)({ topics }, { headers }, Effect.succeed)
     )
-    return Stream.unwrap(Effect.flatten(opened)).pipe(
+    const open = ({ headers, span }: Procedure, last: Position | undefined) =>
+      Stream.unwrap(withClient((client) =>
+        client.watch(service, last === undefined ? from ?? null : last.index + 1, {
+          ...options,
+          // With new headers, it goes on from its position.
+          ...headers !== undefined && { progress: true },
+          epoch: last?.epoch,
+          headers,
+          span,
+        })
+      ))
+    return watchWithFreshHeaders(prepare, open, after).pipe(
+      Stream.catchIf(isDeniedWatch, (error) => Stream.fromEffect(typed(error))),
       Stream.mapEffect(({ changes, epoch, index }) =>
         Effect.map(
           orMismatch(service, "watch", several.decode(changes)),

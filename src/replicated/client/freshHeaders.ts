@@ -1,13 +1,15 @@
 /**
- * Lets live queries outlast their headers. If they are denied, the client's middleware runs again, since it may have a newer
+ * Lets live queries and watches outlast their headers. If they are denied, the client's middleware runs again, since it may have a newer
  * credential by now.
  *
  * @module
  */
-import { Effect, Option, Stream } from "effect"
+import { Effect, Option, type Schema, Stream } from "effect"
 import type { Exit } from "../wire/calls.ts"
+import type { Changed } from "../wire/messages.ts"
+import type { Position } from "../wire/watches.ts"
 import type { Procedure } from "./calls.ts"
-import type { QueryError } from "./errors.ts"
+import { type QueryError, Rejected } from "./errors.ts"
 
 type Follow = (procedures: ReadonlyArray<Procedure>) => void
 type All = (begin: (follow: Follow) => void) => Stream.Stream<ReadonlyArray<Exit>, QueryError>
@@ -80,3 +82,28 @@ export const withFreshHeaders = (all: All): All => (begin) =>
     const queries = new Queries()
     return Stream.filterEffect(all((ask) => begin(queries.begin(ask))), (exits) => queries.shows(exits))
   })
+
+export type DeniedWatch = Rejected & { readonly denial: Schema.Json }
+
+export const isDeniedWatch = (error: unknown): error is DeniedWatch =>
+  error instanceof Rejected && error.denial !== undefined
+
+/** A watch that is denied after it has begun goes on from its position, if its headers are others by then. */
+export const watchWithFreshHeaders = <R>(
+  prepare: Effect.Effect<Procedure, unknown>,
+  open: (prepared: Procedure, after: Position | undefined) => Stream.Stream<Changed, unknown, R>,
+  start: Position | undefined,
+): Stream.Stream<Changed, unknown, R> => {
+  const follow = (prepared: Procedure, after: Position | undefined): Stream.Stream<Changed, unknown, R> => {
+    let last: Position | undefined
+    const changes = Stream.map(open(prepared, after), (changed) => last = changed)
+    return Stream.catchIf(changes, isDeniedWatch, (denied) =>
+      last === undefined ? Stream.fail(denied) : Stream.unwrap(
+        Effect.map(
+          prepare,
+          (next) => isSame(next.headers, prepared.headers) ? Stream.fail(denied) : follow(next, last),
+        ),
+      ))
+  }
+  return Stream.unwrap(Effect.map(prepare, (prepared) => follow(prepared, start)))
+}
