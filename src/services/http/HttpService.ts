@@ -159,7 +159,7 @@ export const problemOfExit = (
   exit: Exclude<Outcome, { readonly _tag: "Success" }>,
 ): ProblemDetails =>
   exit._tag === "Failure"
-    ? problemOfFailure(service, exit.isDenial ? denials : failures, exit.error)
+    ? problemOfFailure(service, exit.isDenial ? denials : [...failures, ...denials], exit.error)
     : blank(500, `${service}.${rpc._tag} died: the log says why`)
 
 /** The endpoints of the service's author. A type of actor also has some of Synod's. */
