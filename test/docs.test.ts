@@ -77,8 +77,8 @@ it("the code on every page is part of a file that runs", () => {
   expect(blocks.filter(({ code }) => !running.some((file) => file.includes(code)))).toEqual([])
 })
 
-const entries = ["", "/atom", "/cli", "/serve", "/role", "/protocols", "/variants", "/testing", "/effect"].map((it) =>
-  `@synod/synod${it}`
+const entries = ["", "/atom", "/oidc", "/cli", "/serve", "/role", "/protocols", "/variants", "/testing", "/effect"].map(
+  (it) => `@synod/synod${it}`,
 )
 
 it("pages, examples and docstrings name only the nine entries, and no example imports from src", () => {

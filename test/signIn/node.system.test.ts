@@ -3,7 +3,7 @@ import { expect, it } from "@effect/vitest"
 import { Forbidden, Live, SignIn, WebSocketClient } from "@synod/synod"
 import { Effect, Fiber, Stream } from "effect"
 import { List } from "../../examples/sign-in/lists.ts"
-import { freePorts, run, temporaryDirectory } from "../cli/program.ts"
+import { execute, freePorts, run, running, temporaryDirectory } from "../cli/program.ts"
 import { useBrowser } from "../trace/browser.ts"
 import { startIssuer } from "./Issuer.ts"
 import { saidBy } from "./Provider.ts"
@@ -54,6 +54,11 @@ it("under dev, a developer picks a name on a page, gets short tokens, and signs 
   await page.getByRole("button", { name: "Sign out" }).click()
   await page.waitForURL(`${url}/`)
   expect(await token()).toBe("")
+
+  const [command = "", ...args] = running("examples/sign-in/client.ts")
+  expect(await execute(command, args, { env: { ...process.env, SYNOD_URL: url } })).toMatchObject({
+    out: "Ann needs milk",
+  })
 
   for (const next of ["https://example.invalid/", "//example.invalid", "/.//example.invalid", "/\\example.invalid"]) {
     const options = { method: "POST", body: "user=ann", redirect: "manual" } as const
