@@ -10,6 +10,7 @@ import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { Timers } from "../../internal/time/Timers.ts"
 import { path } from "../wire/frames.ts"
 import { AskStatus } from "../wire/messages.ts"
+import { explainParameter, refusalStatusBase } from "../wire/refusals.ts"
 import * as Token from "../wire/token.ts"
 import { forwardedTo, nodeIn, routeAt, withoutQuery } from "../wire/urls.ts"
 import { TokenRefused } from "./errors.ts"
@@ -29,6 +30,16 @@ const normalClosure = 1000
 /** The status of a WebSocket that has ended without a close frame. */
 const abnormalClosure = 1006
 
+const onlyHttp = "it answers HTTP, but the WebSocket failed"
+
+/** Why an open socket has closed. If it has asked why it is refused, that is in its status (`wire/refusals.ts`). */
+const problemOfClose = (code: number, reason: string, address: string, token: Secret): string | TokenRefused => {
+  const status = code - refusalStatusBase
+  if (status === 401) return new TokenRefused({ address, isShown: token !== undefined })
+  if (status >= 400 && status < 600) return `it answered ${status}: ${reason}`
+  return code === abnormalClosure ? SocketProtocol.cut : reason || `the connection ended with status ${code}`
+}
+
 /** Finds out by HTTP why a node has refused a WebSocket. */
 const diagnose = async (address: string, token: Secret): Promise<string | TokenRefused> => {
   const ask = (path: string, init: RequestInit) =>
@@ -44,10 +55,7 @@ const diagnose = async (address: string, token: Secret): Promise<string | TokenR
     const answer = await ask(path, { headers: token === undefined ? {} : { authorization: Token.headerOf(token) } })
     const body = await answer.text()
     if (answer.status === 401) return new TokenRefused({ address, isShown: token !== undefined })
-    return answer.ok || answer.status === 426
-      ? "it answers HTTP, but the WebSocket failed: a proxy must forward the header Upgrade" +
-        (nodeIn(address) === undefined ? "" : ", and the named node must run")
-      : SocketProtocol.refusalOf(answer.status, body)
+    return answer.ok || answer.status === 426 ? onlyHttp : SocketProtocol.refusalOf(answer.status, body)
   } catch {
     // The browser tells a page no more than that the request has failed.
     return problem
@@ -91,13 +99,14 @@ const attach = (socket: WebSocket, listener: Listener, backoff: Backoff, lose: (
     protocol.heard()
     protocol.receive(data)
   }
-  socket.onclose = ({ code, reason }) =>
-    lose(code === abnormalClosure ? SocketProtocol.cut : reason || `the connection ended with status ${code}`)
   return protocol
 }
 
-const open = (address: string, token: Secret) =>
-  new WebSocket(routeAt(address, path).href.replace(/^http/, "ws"), token === undefined ? [] : Token.protocolsOf(token))
+const open = (address: string, token: Secret, asksWhy: boolean) => {
+  const url = routeAt(address, path)
+  if (asksWhy) url.searchParams.set(explainParameter, "")
+  return new WebSocket(url.href.replace(/^http/, "ws"), token === undefined ? [] : Token.protocolsOf(token))
+}
 
 /** What the connections of a client share. */
 interface Dependencies {
@@ -106,14 +115,26 @@ interface Dependencies {
   readonly backoff: Backoff
   /** The addresses that have accepted a WebSocket, for any node. */
   readonly reached: Set<string>
+  /**
+   * The addresses at which a WebSocket has failed for no known reason. Later ones ask the node for it. A proxy that changes the
+   * header Host has only WebSockets refused, and may not pass that refusal on.
+   */
+  readonly unexplained: Set<string>
 }
 
 const notForwarded = "the connection was not forwarded"
 
-const connect = (address: string, { backoff, reached, timers, token }: Dependencies, listener: Listener) => {
+const noUpgradeAt = (address: string): string =>
+  `${onlyHttp}: a proxy must forward the header Upgrade${
+    nodeIn(address) === undefined ? "" : ", and the named node must run"
+  }`
+
+const connect = (address: string, dependencies: Dependencies, listener: Listener) => {
+  const { backoff, reached, timers, token, unexplained } = dependencies
   const front = withoutQuery(address)
   const isFaultBehind = () => nodeIn(address) !== undefined && reached.has(front)
-  const socket = open(address, token)
+  const asksWhy = unexplained.has(front)
+  const socket = open(address, token, asksWhy)
   let protocol: SocketProtocol.SocketProtocol | undefined
   let isOver = false
   const close = () => {
@@ -129,16 +150,26 @@ const connect = (address: string, { backoff, reached, timers, token }: Dependenc
     close()
     listener.lost(problem)
   }
-  const cancelTimeout = timers.after(SocketProtocol.welcomeMs, () => lose("no answer came in time"))
+  const cancelTimeout = timers.after(SocketProtocol.welcomeMs, () => {
+    unexplained.add(front)
+    lose("no answer came in time")
+  })
+  const loseFor = (problem: string | TokenRefused) => {
+    if (isFaultBehind()) return lose(notForwarded)
+    if (problem !== onlyHttp) return lose(problem)
+    unexplained.add(front)
+    lose(asksWhy ? noUpgradeAt(address) : problem)
+  }
   socket.onclose = () => {
     cancelTimeout()
     if (isFaultBehind()) lose(notForwarded)
-    else diagnose(address, token).then((problem) => lose(isFaultBehind() ? notForwarded : problem))
+    else diagnose(address, token).then(loseFor)
   }
   socket.onopen = () => {
     cancelTimeout()
     reached.add(front)
     protocol = attach(socket, listener, backoff, lose)
+    socket.onclose = ({ code, reason }) => lose(problemOfClose(code, reason, address, token))
   }
   return close
 }
@@ -151,7 +182,7 @@ export const connector: (token: Secret, tls?: Tls) => Effect.Effect<(url: string
     }
     const [timers, clock] = [yield* Timers, yield* Clock.Clock]
     const backoff = new Backoff(timers, () => monotonicMs(clock))
-    const dependencies: Dependencies = { token, timers, backoff, reached: new Set() }
+    const dependencies: Dependencies = { token, timers, backoff, reached: new Set(), unexplained: new Set() }
     const transportOf = (url: string): Transport => {
       const address = withoutSecrets(url)
       const refuse = ({ lost }: Listener, problem: string) => timers.after(0, () => lost(problem))
