@@ -152,7 +152,8 @@ const connect = (address: string, dependencies: Dependencies, listener: Listener
   }
   const cancelTimeout = timers.after(SocketProtocol.welcomeMs, () => {
     unexplained.add(front)
-    lose("no answer came in time")
+    const hint = asksWhy && !reached.has(front) ? `; if it is a proxy, it must forward WebSockets at ${path}` : ""
+    lose(`no answer came in time${hint}`)
   })
   const loseFor = (problem: string | TokenRefused) => {
     if (isFaultBehind()) return lose(notForwarded)
