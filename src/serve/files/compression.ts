@@ -16,7 +16,10 @@ export type Encoding = typeof encodings[number]
 
 const sliceBytes = 32_768
 
-/** Higher qualities work on larger blocks at a time, and gain little. */
+/** Without a flush, Brotli would encode megabytes in one step. */
+const flushBytes = 8 * sliceBytes
+
+/** Higher qualities take longer for each slice, and gain little. */
 const brotli = { params: { [constants.BROTLI_PARAM_QUALITY]: 5 } }
 
 /** Lets the node work between the slices. */
@@ -27,6 +30,9 @@ export const compress: (bytes: Uint8Array, encoding: Encoding) => Effect.Effect<
     for (let at = 0; at < bytes.length; at += sliceBytes) {
       const slice = Buffer.from(bytes.subarray(at, at + sliceBytes))
       yield* Effect.callback<void>((resume) => void stream.write(slice, () => resume(Effect.void)))
+      if ((at + sliceBytes) % flushBytes === 0) {
+        yield* Effect.callback<void>((resume) => stream.flush(() => resume(Effect.void)))
+      }
       yield* rest
     }
     stream.end()

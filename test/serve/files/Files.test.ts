@@ -99,11 +99,12 @@ live("An author's own cache header stays", () =>
 
 it.effect("Compression pauses between the slices of a file", () =>
   Effect.gen(function* () {
-    const fiber = yield* Effect.forkChild(compress(Buffer.from(script), "gzip"))
+    const long = script.repeat(3)
+    const fiber = yield* Effect.forkChild(compress(Buffer.from(long), "br"))
     let pauses = 0
     for (; fiber.pollUnsafe() === undefined; pauses++) yield* TestClock.adjust("1 millis")
-    expect(pauses).toBeGreaterThanOrEqual(script.length / 32_768)
-    expect(gunzipSync(yield* Fiber.join(fiber)).toString()).toBe(script)
+    expect(pauses).toBeGreaterThanOrEqual(long.length / 32_768)
+    expect(brotliDecompressSync(yield* Fiber.join(fiber)).toString()).toBe(long)
   }))
 
 it("Names that people write have no hash, and nearly all of a bundler's have one", () => {
