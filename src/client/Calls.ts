@@ -18,12 +18,14 @@ import { maxHints } from "./limits.ts"
 import type { Errand, Route } from "./Route.ts"
 import type { Router } from "./Router.ts"
 import { type Applicant, type Session, Sessions } from "./Sessions.ts"
+import type { Shapes } from "./Shapes.ts"
 import type { Token, Tokens } from "./Tokens.ts"
 
 export interface CallParts {
   readonly host: Host
   readonly tokens: Tokens
   readonly router: Router
+  readonly shapes: Shapes
   readonly timeoutMs: number
 }
 
@@ -202,7 +204,10 @@ class Call implements Errand, Applicant {
     this.place?.session.used(this.calls.with.host.nowMs())
     if (this.kind === "read") this.calls.writes.set(nameOf(this.invocation), false)
     if (exit._tag === "Failure" && exit.isDenial === true && !this.hasNewToken) return this.askWithNewToken(exit)
-    this.finish(exit, this.kind === "call" && exit._tag === "Success" ? this.route : undefined)
+    if (exit._tag !== "Success") return this.finish(exit)
+    // A call has taken effect, so it succeeds whatever the shape of its answer.
+    if (this.kind === "call") this.finish(exit, this.route)
+    else this.finish(this.calls.with.shapes.errorOf(this.invocation) ?? exit)
   }
 
   /** A node denies only a first attempt, so nothing was done. */

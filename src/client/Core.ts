@@ -10,6 +10,7 @@ import type { Invocation, Result } from "./Invocation.ts"
 import { LiveQueries } from "./LiveQueries.ts"
 import type { Route } from "./Route.ts"
 import { Router } from "./Router.ts"
+import { Shapes } from "./Shapes.ts"
 import { Cell } from "./stores.ts"
 import { type GetToken, type Token, Tokens } from "./Tokens.ts"
 import type { Connection } from "./types.ts"
@@ -41,18 +42,23 @@ export class Core implements ViewParts {
   constructor(host: Host, { timeoutMs, token }: CoreOptions) {
     const onChange = () => this.reportSoon()
     const tokens = new Tokens(token, host)
+    const shapes = new Shapes()
     const router = new Router({
       host,
       tokens,
       onChange,
+      onShapes: (answer) => {
+        this.isOutdated = !shapes.learn(answer) || this.isOutdated
+        onChange()
+      },
       onUnreachable: (route) => this.liveQueries.recall(route),
     })
     this.host = host
     this.timeoutMs = timeoutMs
     this.tokens = tokens
     this.router = router
-    this.calls = new Calls({ host, tokens, router, timeoutMs })
-    this.liveQueries = new LiveQueries({ host, router, onChange, onError: (error) => this.noteError(error) })
+    this.calls = new Calls({ host, tokens, router, shapes, timeoutMs })
+    this.liveQueries = new LiveQueries({ host, router, shapes, onChange, onError: (error) => this.noteError(error) })
     tokens.subscribe((latest, isNewUser) => this.takeToken(latest, isNewUser))
   }
 

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { Request, Response } from "../replicated/wire/messages.ts"
+import type { Answered, Request, Response } from "../replicated/wire/messages.ts"
 import { SynodError } from "./errors.ts"
 import type { Cancel, Host, Socket } from "./Host.ts"
 import { connectMs, maxPatience, patienceMemoryMs, quietMs } from "./limits.ts"
@@ -39,6 +39,7 @@ export interface LinkParts {
   readonly host: Host
   readonly tokens: Tokens
   readonly patience: Patience
+  readonly onShapes: (answer: Answered) => void
   readonly onOpened: (link: Link) => void
   /** The link is closed, and its requests get no response. */
   readonly onLost: (link: Link, error: SynodError<never>) => void
@@ -75,6 +76,7 @@ export class Link {
       },
       received: (response) => {
         this.heard()
+        if (response._tag === "Answered" && response.shapes !== undefined) parts.onShapes(response)
         this.signedIn.receive(response)
       },
       lost: (error) => parts.onLost(this, error),

@@ -13,6 +13,7 @@ import { maxHints, maxHoldMs, pauseMs, pollMs } from "./limits.ts"
 import type { Link } from "./Link.ts"
 import type { Errand, Route } from "./Route.ts"
 import type { Router } from "./Router.ts"
+import type { Shapes } from "./Shapes.ts"
 
 /** Shows the results of some queries. All readers of a round are updated before any tells its listeners. */
 export interface Reader {
@@ -100,6 +101,7 @@ interface Waiter {
 export interface LiveParts {
   readonly host: Host
   readonly router: Router
+  readonly shapes: Shapes
   readonly onError: (error: SynodError<never>) => void
   /** Its `outage` may have changed. */
   readonly onChange: () => void
@@ -226,6 +228,8 @@ export class LiveQueries {
     this.endOutage(query)
     // Middleware has refused it, or has died.
     if (isLive !== true && exit._tag !== "Success") return this.conclude(query, exit)
+    const misfit = this.with.shapes.errorOf(query.invocation)
+    if (misfit !== undefined) return this.conclude(query, misfit)
     if (isPushed === true) {
       query.stage = "member"
       query.first = exit

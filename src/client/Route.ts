@@ -8,10 +8,9 @@
  */
 import type { Request, Response } from "../replicated/wire/messages.ts"
 import { SynodError } from "./errors.ts"
-import type { Cancel, Host } from "./Host.ts"
+import type { Cancel } from "./Host.ts"
 import { maxHops, maxViaLength, pauseMs, redialMs } from "./limits.ts"
 import { isLive, Link, type LinkParts, Patience } from "./Link.ts"
-import type { Tokens } from "./Tokens.ts"
 
 /** A request, for as long as it is wanted. */
 export interface Errand {
@@ -25,9 +24,7 @@ export interface Errand {
   readonly lapse?: (mayTakeEffect: boolean) => void
 }
 
-export interface RouteParts {
-  readonly host: Host
-  readonly tokens: Tokens
+export interface RouteParts extends Pick<LinkParts, "host" | "tokens" | "onShapes"> {
   /** Its `problem` or `isOpen` may have changed. */
   readonly onChange: () => void
   /** Several attempts in a row have reached no node. */

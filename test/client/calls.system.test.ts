@@ -1,10 +1,11 @@
 /** The calls of a page's client, on a test cluster. */
 import { expect, it } from "vitest"
-import { Effect } from "effect"
-import { SynodError } from "../../src/client/mod.ts"
-import type { KeyValue } from "../../src/mod.ts"
+import { Effect, Schema } from "effect"
+import { Rpc, RpcGroup } from "effect/rpc"
+import { type Live, SynodError } from "../../src/client/mod.ts"
+import { Actor, type KeyValue, ReadOnly } from "../../src/mod.ts"
 import { TestCluster } from "../../src/testing/mod.ts"
-import { inShop, openPage, until, wait } from "./fixture.ts"
+import { inShop, openPage, record, until, wait } from "./fixture.ts"
 import { DeskServer } from "./shop.ts"
 
 const key = { shop: "corner", name: "top" }
@@ -166,6 +167,34 @@ it(
     const { error } = yield* wait(synod.Shelf(key).Add.try({ count: 1 }))
     expect(error?.code).toBe("Outdated")
     expect(error?.message).toContain("Shelf.Add does not fit the version that the nodes run: load the page again")
+  }),
+)
+
+it(
+  "goes on after a deploy that adds to an answer, and says that it is out of date after one that changes it",
+  inShop(function* () {
+    const { synod } = yield* openPage()
+    const { deploy } = yield* TestCluster
+    const answering = <A>(success: Schema.Codec<A>, answer: A) => {
+      const rpcs = RpcGroup.make(Rpc.make("Me", { success }).annotate(ReadOnly, true))
+      return deploy([
+        Actor.implement(Actor.make("Mirror", { rpcs }), { handlers: { Me: () => Effect.succeed(answer) } }),
+      ])
+    }
+    const me: Live<unknown> = Reflect.get(synod, "Mirror")().Me.live()
+    yield* answering(Schema.Struct({ name: Schema.String }), { name: "ann" })
+    const shown = record(me)
+    yield* until(() => shown.length === 1)
+    yield* answering(Schema.Struct({ name: Schema.String, age: Schema.Int }), { name: "ann", age: 7 })
+    yield* until(() => shown.length === 2)
+    expect(synod.connection.get().isOutdated).toBe(false)
+    yield* answering(Schema.Struct({ names: Schema.Array(Schema.String) }), { names: ["ann"] })
+    yield* until(() => shown.length === 3 && synod.connection.get().isOutdated)
+    expect(shown.map(({ data, error }) => data ?? error?.code)).toEqual([
+      { name: "ann" },
+      { name: "ann", age: 7 },
+      "Outdated",
+    ])
   }),
 )
 

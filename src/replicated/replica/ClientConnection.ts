@@ -34,6 +34,7 @@ import { isOfOperator } from "../wire/rows.ts"
 import { isLive } from "../wire/watches.ts"
 import type { Identification, ViewRequests } from "./peers/cluster.ts"
 import { Congestion } from "./reads/Congestion.ts"
+import { Descriptions } from "./reads/Descriptions.ts"
 import type { Core } from "./core.ts"
 import type { Refusal } from "./Engine.ts"
 import type { Guard, Guards } from "./admission/Guards.ts"
@@ -103,6 +104,7 @@ export class ClientConnection implements Connection {
   /** Each of these ends a wait for another leader, or for a later view. */
   private readonly waits = new Set<() => void>()
   private readonly congestion = new Congestion()
+  private readonly descriptions = new Descriptions()
   private stopAwaitingId: (() => void) | undefined
   private readonly with: ClientParts
   private readonly respond: Respond
@@ -120,7 +122,7 @@ export class ClientConnection implements Connection {
     this.respond = parts.outlet((response) => {
       if (this.isClosed) return
       this.timer.stop(response)
-      respond(response)
+      respond(this.descriptions.unsent === undefined ? response : this.descriptions.addTo(response))
       if (isLive(response)) this.feed.answered(response.id)
     })
     const withFeed = { ...parts, feed: this.feed = new Feed(parts, this.respond) }
@@ -238,6 +240,7 @@ export class ClientConnection implements Connection {
   }
 
   private proceed(request: Invocation, accepted: Accepted, requester: Requester): void {
+    if (request.wantsShape === true) this.descriptions.ask(accepted.located.procedure)
     if (request._tag === "Call") this.call(request, accepted, requester)
     else this.query(request, accepted, requester)
   }

@@ -41,6 +41,7 @@ export const Call = Message.make("Call", {
   payload: CheckedJson,
   isFirst: added.flag,
   idempotencyKey: Schema.optional(Schema.String),
+  wantsShape: added.flag,
   ...Caller.fields,
 })
 export type Call = typeof Call.Type
@@ -57,6 +58,7 @@ export const Query = Message.make("Query", {
   consistency: Schema.Literals(["linearizable", "stale"]),
   isLive: added.flag,
   isPushed: added.flag,
+  wantsShape: added.flag,
   ...Caller.fields,
 })
 export type Query = typeof Query.Type
@@ -141,6 +143,8 @@ export const Answered = Message.make("Answered", {
   isPushed: added.flag,
   /** New answers of live queries (`live.ts`). */
   part: Schema.optional(Part),
+  /** The JSON of shapes (`shapes.ts`), by the full names of their procedures. */
+  shapes: Schema.optional(Schema.Record(Schema.String, Schema.String)),
 })
 export type Answered = typeof Answered.Type
 

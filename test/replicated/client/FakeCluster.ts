@@ -275,6 +275,9 @@ export class FakeCluster {
         if (request.service === "~partitions") {
           return messages.Invalid({ id, problem: 'there is no service "~partitions"' })
         }
+        if (request.service === "Counter" && request.procedure !== "Get") {
+          return messages.Invalid({ id, problem: "it may change things: call it", code: "NotReadOnly" })
+        }
         return messages.Answered({ id, exit: success(this.total), ageMs: isStale ? 7 : 0 })
       case "Call":
         return this.call(request)
