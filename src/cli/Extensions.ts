@@ -4,17 +4,21 @@
  * @module
  */
 import { Context, Struct } from "effect"
+import type { StandIn } from "../actors/jobs/StandIn.ts"
 import type { AnyProtocol } from "../protocols/Protocol.ts"
 import type { Invariant } from "../replicated/Invariant.ts"
 import type { Application } from "../serve/Application.ts"
 import type { Services } from "../serve/services.ts"
 import type { Subject } from "../testing/campaign/Subject.ts"
+import type { Scenarios } from "../testing/stories/Program.ts"
 
 /** A program's own services, protocols, background work and routes, and its invariants and subjects for `simulate`. */
 export interface Extensions extends Application {
   readonly services: Services
   readonly protocols?: ReadonlyArray<AnyProtocol>
   readonly invariants?: ReadonlyArray<Invariant> | undefined
+  readonly standIns?: ReadonlyArray<StandIn> | undefined
+  readonly scenarios?: Scenarios | undefined
   readonly subjects: ReadonlyArray<Subject>
   /** All options of `main`, including those that it does not know. */
   readonly options?: object

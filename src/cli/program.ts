@@ -10,6 +10,7 @@ import * as NodePath from "@effect/platform-node-shared/NodePath"
 import * as NodeRuntime from "@effect/platform-node-shared/NodeRuntime"
 import * as NodeStdio from "@effect/platform-node-shared/NodeStdio"
 import { Console, Effect, Layer } from "effect"
+import type { StandIn } from "../actors/jobs/StandIn.ts"
 import { lazy } from "../internal/lazy.ts"
 import { logAs } from "../internal/logging.ts"
 import { checkOptions, type Forms } from "../internal/options.ts"
@@ -21,6 +22,7 @@ import type { Application } from "../serve/Application.ts"
 import { problemWithServices } from "../serve/listedServices.ts"
 import type { Services } from "../serve/services.ts"
 import type { Subject } from "../testing/campaign/mod.ts"
+import type { Scenarios } from "../testing/stories/Program.ts"
 import { flushOutput, logUnreported, skipTeardown } from "./command/exit.ts"
 import * as Modules from "./command/modules.ts"
 import * as ServeLine from "./command/ServeLine.ts"
@@ -71,6 +73,10 @@ export interface Options extends Application {
    * same name. Default: none.
    */
   readonly subjects?: ReadonlyArray<Subject>
+  /** What `check` runs in place of jobs. Make each with `Job.standIn`. Default: none. */
+  readonly standIns?: ReadonlyArray<StandIn>
+  /** Calls that lead the search of `check` to states which random calls would not reach, each with a name. Default: none. */
+  readonly scenarios?: Scenarios
 }
 
 const forms: Forms<Options> = {
@@ -78,6 +84,8 @@ const forms: Forms<Options> = {
   protocols: "any",
   invariants: "array",
   subjects: "array",
+  standIns: "array",
+  scenarios: "object",
   singletons: "any",
   routes: "any",
   openRoutes: "any",
@@ -126,6 +134,7 @@ export const main = (options: Options = {}): void => {
 
 const start = (options: Options): void => {
   const { invariants, openRoutes, protocols: listed, routes, services = [], singletons, subjects = [] } = options
+  const ofChecks = { invariants, subjects, standIns: options.standIns, scenarios: options.scenarios }
   // Only warnings, because released programs may pass further fields, such as `protocol`.
   checkOptions("main", options, forms, "none")
   Self.stopAtHangup()
@@ -133,7 +142,7 @@ const start = (options: Options): void => {
   const args = process.argv.slice(2)
   const extensions = Effect.map(
     protocolsOf(listed),
-    (protocols) => ({ services, protocols, invariants, subjects, singletons, routes, openRoutes, options }),
+    (protocols) => ({ services, protocols, ...ofChecks, singletons, routes, openRoutes, options }),
   )
   const ofProtocols = listed === undefined ? Effect.undefined : checkProtocols(args)
   ofProtocols.pipe(

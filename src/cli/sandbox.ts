@@ -13,7 +13,8 @@ import { Extensions } from "./Extensions.ts"
 import { printNotice } from "./output.ts"
 import * as Self from "./self.ts"
 
-const denied = ["net", "write", "run", "ffi"]
+/** What a sandbox may not do. */
+export const denied = ["net", "write", "run", "ffi"]
 
 /** Whether this process is such a worker. */
 export const isSandboxed = (): boolean =>

@@ -20,6 +20,10 @@
 // Actors without a cluster
 export { type EnqueuedJob, type SentMessage, TestActor, type TestActorService } from "./actor/mod.ts"
 
+// The stories that `check` finds in actors
+export { replayStory } from "./stories/replayStory.ts"
+export type { Story } from "./stories/Step.ts"
+
 // Clusters in this process
 export { TestCluster, type TestClusterOptions, type TestClusterService, type TestNode } from "./cluster/TestCluster.ts"
 export type { TestJob, TestWorkers } from "./cluster/jobs.ts"

@@ -27,6 +27,8 @@ export interface Search {
   /** How far it has come, in a few words. */
   progress(): string
   verdict(): Iterable<Line>
+  /** How many turns it takes before the other searches begin. Default: 0. */
+  readonly turnsAlone?: number
   /** A finding that is reported only if nothing worse turns up. */
   minor?: Found
 }
@@ -37,6 +39,7 @@ const stuckMs = 30_000
 /**
  * Keeps the cores busy until the time or the work is over, and reports work that seems stuck. The searches that have an
  * end go first. After their head start they get half of the time, in reverse order, so that a large one holds up nobody.
+ * Before all that, a search may have some turns alone.
  */
 export const share = Effect.fnUntraced(function* (
   finite: ReadonlyArray<Search>,
@@ -47,10 +50,13 @@ export const share = Effect.fnUntraced(function* (
   const reached = new Map<Search, number>()
   const lateMs = monotonicMs(clock) + headStartMs
   let creditMs = cores * headStartMs
-  const takeTurn = Effect.gen(function* () {
+  const inOrder = () => {
     const byPass = endless.toSorted((one, other) => shares.passOf(one) - shares.passOf(other))
     const ending = monotonicMs(clock) < lateMs ? finite : finite.toReversed()
-    for (const search of creditMs > 0 ? [...ending, ...byPass] : [...byPass, ...ending]) {
+    return creditMs > 0 ? [...ending, ...byPass] : [...byPass, ...ending]
+  }
+  const takeTurn = Effect.fnUntraced(function* (searches: () => ReadonlyArray<Search>) {
+    for (const search of searches()) {
       const [work, turn] = [search.next(), { sinceMs: monotonicMs(clock) }]
       if (work === undefined) continue
       running.add(turn)
@@ -66,8 +72,10 @@ export const share = Effect.fnUntraced(function* (
     }
     return false
   })
-  const core = Effect.repeat(takeTurn, { while: (hasWorked) => hasWorked })
-  yield* Effect.timeoutOption(Effect.replicateEffect(core, cores, { concurrency: "unbounded" }), withinMs)
+  const alone = Effect.forEach(finite, (one) => Effect.replicateEffect(takeTurn(() => [one]), one.turnsAlone ?? 0))
+  const core = Effect.repeat(takeTurn(inOrder), { while: (hasWorked) => hasWorked })
+  const together = Effect.replicateEffect(core, cores, { concurrency: "unbounded" })
+  yield* Effect.timeoutOption(Effect.andThen(alone, together), withinMs)
   return [...running]
     .filter(({ sinceMs }) => monotonicMs(clock) - sinceMs > stuckMs)
     .map((): Line => ["unfinished", `a day or a step took over ${stuckMs / 1000} s, and was given up`])

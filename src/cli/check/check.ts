@@ -13,6 +13,7 @@ import { print, progressReporter, showProgress } from "../output.ts"
 import { Protocols } from "../protocols.ts"
 import { type Chosen, chosen, Contradiction, maxShrinkMs } from "../simulate.ts"
 import { isOwnService, withService } from "../subjects.ts"
+import { actors } from "./actors.ts"
 import { days } from "./days.ts"
 import { type Job, workers } from "./Job.ts"
 import { Found, type Line, type Search, share } from "./Search.ts"
@@ -21,7 +22,7 @@ import * as Worlds from "./worlds.ts"
 export { worker } from "./worker.ts"
 
 export interface Options extends Pick<Chosen, "nodes" | "protocol" | "service" | "showsStates" | "trace"> {
-  readonly only: Job["search"] | "days" | undefined
+  readonly only: "actors" | Job["search"] | "days" | undefined
   /** The first seed. */
   readonly from: number
   readonly withinMs: number
@@ -81,7 +82,9 @@ const searchesOf = Effect.fnUntraced(function* (options: Options) {
     gaps.push(["notJudged", "--nodes in conformance: each test has its size"])
   }
   const simulated = runs("days") ? [yield* days({ ...options, ...ofDays, subjects }, from)] : []
-  const [finite, endless] = [[...yield* ofWorlds("exhaustive"), ...tests], [...simulated, ...yield* ofWorlds("guided")]]
+  const ofActors = runs("actors") ? yield* actors(subjects, options) : []
+  const finite = [...ofActors, ...yield* ofWorlds("exhaustive"), ...tests]
+  const endless = [...simulated, ...yield* ofWorlds("guided")]
   return { finite, endless, gaps }
 })
 

@@ -12,6 +12,7 @@ import { type Entry, fromEntries, Trace } from "../../trace/mod.ts"
 import { exploreWorld, select } from "../explore.ts"
 import { protocolNamed } from "../protocols.ts"
 import { undisturbed } from "../sandbox.ts"
+import { ActorsJob, searchActors } from "./actorsWorker.ts"
 import { type Answer, Job, Paused, Tested } from "./Job.ts"
 
 type Pause = (progress: Omit<typeof Paused.Type, "_tag">) => Effect.Effect<void>
@@ -49,5 +50,8 @@ export const worker = Effect.gen(function* () {
   const lines = yield* Stream.toQueue(Stream.splitLines(Stream.decodeText(stdin)), { capacity: 1 })
   const next = Effect.catch(Queue.take(lines), () => Effect.interrupt)
   const pause: Pause = (progress) => Effect.andThen(answer(Paused.make(progress)), Effect.asVoid(next))
-  for (;;) yield* perform(yield* Schema.decodeEffect(Schema.fromJsonString(Job))(yield* next), pause)
+  for (;;) {
+    const job = yield* Schema.decodeEffect(Schema.fromJsonString(Schema.Union([Job, ActorsJob])))(yield* next)
+    yield* job.search === "actors" ? searchActors(job, next) : perform(job, pause)
+  }
 }).pipe(Effect.scoped, undisturbed)

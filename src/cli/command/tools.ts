@@ -147,7 +147,7 @@ export const checkCommand = Command.make(
       Flag.filter((given) => /^\d*\.?\d+$/.test(given) && Number(given) > 0, () => "a number above 0, such as 0.5"),
       Flag.map((given) => Number(given) * 60_000),
     ),
-    only: Flag.Literals("only", ["exhaustive", "conformance", "guided", "days"])
+    only: Flag.Literals("only", ["actors", "exhaustive", "conformance", "guided", "days"])
       .pipe(Flag.withMetavar("SEARCH"), Flag.withDescription("Run only this search"), orUndefined),
     nodes: optionalCount("nodes", "COUNT", "How many nodes worlds and days have (default: as in explore and simulate)"),
     from: integer("from", "SEED", withDefaultText("The first seed", 0)).pipe(Flag.withDefault(0)),

@@ -33,7 +33,7 @@ export const needsCallers = (service: ReplicatedService.Any): boolean =>
   )
 
 /** Replaces each middleware of a service with a stand-in. */
-const bypassed = (service: ReplicatedService.Any): ReplicatedService.Any => {
+export const bypassed = (service: ReplicatedService.Any): ReplicatedService.Any => {
   const keys = middlewareOf(service)
   if (keys.length === 0) return service
   const { provided } = compile(service)

@@ -1,0 +1,70 @@
+/**
+ * A problem in actors as its author gets it: a short story, a trace and a test.
+ *
+ * @module
+ */
+import { Effect, Schema } from "effect"
+import { counted } from "../../internal/counted.ts"
+import { violated } from "../../internal/invariant.ts"
+import { Trace } from "../../trace/mod.ts"
+import { differenceOnCluster } from "./onCluster.ts"
+import { shrink } from "./search/shrink.ts"
+import { importsOf, testOf } from "./telling/test.ts"
+import { traceOf } from "./telling/trace.ts"
+import { statesInWords, storyInWords } from "./telling/words.ts"
+import { type Rules, trapped } from "./world/Rules.ts"
+import { pathTo, type World } from "./world/World.ts"
+
+const lines = Schema.Array(Schema.String)
+
+export const Finding = Schema.Struct({
+  kind: Schema.Literals(["invariant", "defect", "endless"]),
+  /** The name of the invariant, or the handler at fault. */
+  name: Schema.String,
+  what: Schema.String,
+  /** One line per step. */
+  story: lines,
+  /** How far the story can be trusted. */
+  notes: lines,
+  /** The rows of all actors at its end. */
+  states: lines,
+  /** The source of a test, and the names that it imports from the program. */
+  test: Schema.String,
+  imports: lines,
+  trace: Schema.String,
+})
+export type Finding = typeof Finding.Type
+
+const notesOnJobs = (world: World): ReadonlyArray<string> => {
+  const drawn = pathTo(world).flatMap(({ last: { event } }) =>
+    event._tag === "Ended" && event.isDrawn ? [event.job.entry.procedure] : []
+  )
+  return Array.from(
+    new Set(drawn),
+    (job) =>
+      `The result of ${job} was drawn from its Schemas. If the job cannot end so, or makes calls first, give it a stand-in.`,
+  )
+}
+
+/** Shrinks the story of a world with a problem, and repeats it on a cluster. The test imports the program from `module`. */
+export const findingOf = Effect.fnUntraced(
+  function* (rules: Rules, found: World, module: string): Effect.fn.Return<Finding> {
+    const world = trapped(() => shrink(rules, found))
+    const problem = world.problem ?? violated("a finding has no problem")
+    const difference = yield* differenceOnCluster(rules, world)
+    const ofCluster = difference === undefined
+      ? `A test cluster has taken ${
+        world.depth === 1 ? "this step" : `these ${counted(world.depth, "step")}`
+      } too, with the same outcome.`
+      : `A test cluster has not done the same, so this may be a fault of the search: ${difference}`
+    return {
+      ...problem,
+      story: storyInWords(world),
+      notes: world.depth === 0 ? ["It is so before any call."] : [...notesOnJobs(world), ofCluster],
+      states: statesInWords(world),
+      test: testOf(rules, world, problem, module),
+      imports: importsOf(rules),
+      trace: Trace.encode(traceOf(world, problem)),
+    }
+  },
+)

@@ -1,0 +1,37 @@
+/**
+ * Runs the story of a finding as a test.
+ *
+ * @module
+ */
+import { Effect } from "effect"
+import { checkOptions } from "../../internal/options.ts"
+import { problemWithProgram, type Program } from "./Program.ts"
+import { replay } from "./search/shrink.ts"
+import type { Story } from "./Step.ts"
+import { storyInWords } from "./telling/words.ts"
+import { Rules, trapped } from "./world/Rules.ts"
+
+const forms = { services: "array", invariants: "array", standIns: "array", runJobs: "array" } as const
+
+/**
+ * Takes the steps of a story without a cluster, and then lets all waiting work run. It dies if an invariant is broken, a
+ * handler dies, or the work never ends. `check` prints such a test with each finding in actors.
+ *
+ * A step that is no longer possible is left out, such as a message that the mended program does not send. But it dies if
+ * a client could not make one of the calls, since the test would then pass for no reason.
+ */
+export const replayStory: (program: Omit<Program, "scenarios">, story: Story) => Effect.Effect<void> = Effect
+  .fnUntraced(
+    function* (program, story) {
+      checkOptions("replayStory", program, forms, "all")
+      const misfit = problemWithProgram(program)
+      if (misfit !== undefined) throw new TypeError(`replayStory: ${misfit}`)
+      const rules = yield* Rules.make(program)
+      const stale = story.steps.filter((step) => step._tag === "Call").find((call) => !rules.accepts(call))
+      if (stale !== undefined) {
+        throw new Error(`no client can make this call of ${stale.to[0]}.${stale.procedure} any more; update the story`)
+      }
+      const world = trapped(() => replay(rules, story))
+      if (world.problem !== undefined) throw new Error([world.problem.what, ...storyInWords(world)].join("\n  "))
+    },
+  )

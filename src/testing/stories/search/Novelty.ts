@@ -1,0 +1,103 @@
+/**
+ * Tells whether a step has reached something new. It sees a row only as its shape: its tags and flags, the rough size of its
+ * numbers and lists, and which number is larger than which. Keys and other free text do not count.
+ *
+ * @module
+ */
+import { Number, Schema, SchemaAST } from "effect"
+import { memoize } from "effect/Function"
+import { reachableFrom } from "../../../replicated/machine/service/schemaParts.ts"
+import type { Services } from "../../../serve/services.ts"
+import { isArray } from "../../../trace/words.ts"
+import { foldNumber, foldValue } from "../../search/Digest.ts"
+import { kindOf, nameOf, placeOf } from "../Step.ts"
+import type { Row, Waiting } from "../world/Contents.ts"
+import { contents, type Reached, type World } from "../world/World.ts"
+
+/** Counts up to three exactly, and then only says whether there are more. */
+const few = (count: number): number => Math.min(count, 3)
+
+/** A digest of digests, whatever their order. Many equal ones count as a few. */
+const ofBag = (digests: ReadonlyArray<number>): number => {
+  const counts = new Map<number, number>()
+  for (const digest of digests) counts.set(digest, (counts.get(digest) ?? 0) + 1)
+  return Number.sumAll(counts.entries().map(([digest, count]) => foldNumber(foldNumber(1, digest), few(count)))) | 0
+}
+
+/** The texts that a Schema names, as the values of a status. */
+const tagsOf = ({ state, rpcs }: Services[number]): ReadonlyArray<unknown> =>
+  [state, ...rpcs.requests.values().map((rpc) => Reflect.get(rpc, "payloadSchema"))]
+    .flatMap((
+      schema: Schema.Top,
+    ) => [
+      ...reachableFrom(Schema.toCodecJson(schema).ast),
+      ...reachableFrom(SchemaAST.toEncoded(Schema.toCodecJson(schema).ast)),
+    ])
+    .flatMap((part) => SchemaAST.isLiteral(part) ? [part.literal] : [])
+
+/** The shapes of the rows of each actor, and of the work that waits for it or comes from it. */
+type Shapes = ReadonlyMap<string, { readonly rows: number; readonly waiting: number }>
+
+export class Novelty {
+  readonly #tags: ReadonlySet<unknown>
+
+  constructor(services: Services) {
+    this.#tags = new Set(["", ...services.flatMap(tagsOf)])
+  }
+
+  /** What a step has reached: at its own actor, and in the whole world. */
+  signaturesOf(world: Reached): { readonly local: ReadonlyArray<number>; readonly whole: number } {
+    const { before, event, step } = world.last
+    const [earlier, shapes, place] = [this.#shapesOf(before), this.#shapesOf(world), placeOf(step)]
+    const actor = place && nameOf(place)
+    const [was, is] = actor === undefined ? [] : [earlier.get(actor), shapes.get(actor)]
+    const sender = step._tag === "Message" ? shapes.get(nameOf(step.from))?.rows : undefined
+    const kind = foldValue(0, [kindOf(step), event._tag === "Called" && event.exit._tag])
+    const local = [[kind, was?.rows, is?.rows], [kind, is?.rows, sender], [is?.rows, is?.waiting]]
+    return {
+      local: local.map((parts, index) => foldValue(index, parts)),
+      whole: ofBag(Array.from(shapes.values(), (shape) => foldValue(0, shape))),
+    }
+  }
+
+  readonly #shapesOf: (world: World) => Shapes = memoize((world: World) => {
+    const { rows, waiting } = contents(world)
+    const ends = waiting.flatMap((one) => this.#endsOf(one, (one.entry.dateMs ?? Infinity) <= world.nowMs))
+    const [rowsOf, endsOf] = [Map.groupBy(rows, ({ owner }) => owner), Map.groupBy(ends, ([actor]) => actor)]
+    const shapeOf = (actor: string) => ({
+      rows: ofBag(rowsOf.get(actor)?.map(this.#ofRow) ?? []),
+      waiting: ofBag(endsOf.get(actor)?.map(([, shape]) => shape) ?? []),
+    })
+    return new Map(new Set([...rowsOf.keys(), ...endsOf.keys()]).values().map((actor) => [actor, shapeOf(actor)]))
+  })
+
+  #endsOf(waiting: Waiting, isLate: boolean): ReadonlyArray<readonly [actor: string, shape: number]> {
+    const { from, shape, to } = this.#ofWaiting(waiting)
+    return from === to ? [[to, isLate ? ~shape : shape]] : [[to, shape], [from, ~shape]]
+  }
+
+  readonly #ofWaiting = memoize(({ entry: { kind, procedure }, from, payload, to }: Waiting) => ({
+    from: nameOf(from),
+    to: nameOf(to),
+    shape: foldValue(0, [kind, procedure, this.#shapeOf(payload, () => 0)]),
+  }))
+
+  readonly #ofRow = memoize(({ actor: [type], json, table }: Row): number => {
+    const numbers: Array<number> = []
+    const shape = this.#shapeOf(json, (number) => {
+      numbers.push(number)
+      return Number.clamp(Math.ceil(number), { minimum: -1, maximum: 3 })
+    })
+    const first = numbers.slice(0, 6)
+    const order = first.flatMap((one, index) => first.slice(index + 1).map((other) => Math.sign(one - other)))
+    return foldValue(shape, [type, table, order])
+  })
+
+  #shapeOf(json: Schema.Json, ofNumber: (number: number) => number): number {
+    if (typeof json === "number") return ofNumber(json)
+    if (typeof json === "string") return this.#tags.has(json) ? foldValue(0, json) : 4
+    if (json === null || typeof json === "boolean") return foldValue(0, json)
+    if (isArray(json)) return ofBag(json.map((element) => this.#shapeOf(element, ofNumber)))
+    return Object.values(json).reduce((shape: number, field) => foldNumber(shape, this.#shapeOf(field, ofNumber)), 5)
+  }
+}

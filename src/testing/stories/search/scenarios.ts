@@ -1,0 +1,63 @@
+/**
+ * Runs an author's scenario while nothing goes wrong: after each call, all messages arrive and all jobs end.
+ *
+ * @module
+ */
+import { Cause, Exit, Formatter } from "effect"
+import { Dice } from "../../faults/Dice.ts"
+import type { Scenarios } from "../Program.ts"
+import { type Outcome, runAlone } from "../world/alone.ts"
+import { Chance } from "../world/Chance.ts"
+import { admit, callOf } from "../world/requests.ts"
+import { nextTimers, type Rules } from "../world/Rules.ts"
+import type { World } from "../world/World.ts"
+import { drain } from "./rest.ts"
+
+/** Where a scenario has led, and why it has ended early, if it has. */
+export interface Played {
+  readonly world: World
+  readonly obstacle: string | undefined
+}
+
+/** The most timers that fire on time during one sleep. Later ones are late. */
+const maxTimers = 50
+
+const obstacleIn = (outcome: Outcome): string | undefined => {
+  if ("why" in outcome) return outcome.why
+  if (outcome._tag === "Stopped" || Exit.isSuccess(outcome.exit)) return undefined
+  return `it fails with ${Formatter.format(Cause.squash(outcome.exit.cause))}`
+}
+
+const sleep = (rules: Rules, from: World, untilMs: number, dice: Dice): World => {
+  let world = from
+  for (let fired = 0; fired < maxTimers && world.problem === undefined; fired++) {
+    const [[first], [step]] = [nextTimers(world), rules.timers(world)]
+    const next = step && (first?.entry.dateMs ?? Infinity) <= untilMs ? rules.take(world, step) : undefined
+    if (next === undefined) break
+    world = drain(rules, next, dice)
+  }
+  return world.problem ? world : rules.take(world, { _tag: "Wait", ms: untilMs - world.nowMs }) ?? world
+}
+
+export const play = (rules: Rules, scenario: Scenarios[string], seed: number): Played => {
+  const dice = new Dice(new Chance(seed))
+  let world = rules.start(seed)
+  let refusal: string | undefined
+  const outcome = runAlone(scenario, {
+    seed,
+    nowMs: () => world.nowMs,
+    sleepUntil: (dateMs) => world = sleep(rules, world, dateMs, dice),
+    answer: (call, context) => {
+      if (world.problem !== undefined) return undefined
+      const request = admit(rules.catalog, call, context)
+      const next = typeof request === "string" ? undefined : rules.take(world, callOf(rules.catalog, request))
+      if (next?.last.event._tag !== "Called") {
+        refusal = typeof request === "string" ? request : `its call of ${call.service}.${call.procedure} is refused`
+        return undefined
+      }
+      world = drain(rules, next, dice)
+      return next.last.event.exit
+    },
+  })
+  return { world, obstacle: refusal ?? obstacleIn(outcome) }
+}

@@ -1,0 +1,161 @@
+/**
+ * Tells a story in its author's words, one line per step.
+ *
+ * @module
+ */
+import { Duration, type Schema } from "effect"
+import { resultProcedureOf } from "../../../actors/admin.ts"
+import type { Exit } from "../../../replicated/wire/messages.ts"
+import { words } from "../../../trace/words.ts"
+import { type Address, type Call, nameOf } from "../Step.ts"
+import { fieldOf, placeOfWaiting, states, type Waiting } from "../world/Contents.ts"
+import { isSuccess } from "../world/Jobs.ts"
+import { type Change, changesOf, contents, type Event, pathTo, type Reached, type World } from "../world/World.ts"
+
+const maxLength = 160
+
+const short = (json: Schema.Json): string => {
+  const text = words(json)
+  return text.length > maxLength ? `${text.slice(0, maxLength).toWellFormed()}…` : text
+}
+
+const isEmpty = (json: Schema.Json): boolean => json === null || words(json) === "{}"
+
+/** Such as `Place {seat "a"}`. */
+const withValue = (name: string, json: Schema.Json): string => isEmpty(json) ? name : `${name} ${short(json)}`
+
+/** Such as `Order("a")`. */
+export const actorInWords = ([type, key]: Address): string => key === null ? type : `${type}(${short(key)})`
+
+const callerInWords = (caller: Schema.JsonObject = {}): string =>
+  Object.keys(caller).length === 0 ? "" : ` as ${Object.values(caller).map(short).join(", ")}`
+
+/** Such as `Place {seat "a"} as {name "ann"}`. */
+export const requestInWords = ({ caller, payload, procedure }: Call): string =>
+  withValue(procedure, payload) + callerInWords(caller)
+
+/** Such as `Order("a").Place {seat "a"}`. */
+export const callInWords = (call: Call): string => `${actorInWords(call.to)}.${requestInWords(call)}`
+
+const resultInWords = (result: Schema.Json): string =>
+  isSuccess(result) ? withValue("success", fieldOf(result, "success")) : short(fieldOf(result, "failure"))
+
+const resultPrefix = resultProcedureOf("")
+
+/** The job whose result a message brings, if it does. */
+export const jobIn = ({ entry: { procedure } }: Waiting): string | undefined =>
+  procedure.startsWith(resultPrefix) ? procedure.slice(resultPrefix.length) : undefined
+
+/** A message, a timer or a job without its ends, such as `Hold {order "a"}`. */
+export const waitingInWords = (waiting: Waiting): string => {
+  const { entry, payload } = waiting
+  const job = jobIn(waiting)
+  return job === undefined
+    ? withValue(entry.procedure, payload)
+    : `the result of ${job} (${resultInWords(fieldOf(payload, "result"))})`
+}
+
+const jobInWords = (job: Waiting): string => `the job ${waitingInWords(job)} of ${actorInWords(job.from)}`
+
+export const durationInWords = (ms: number): string => Duration.format(Duration.millis(ms))
+
+/** `undefined` for a success without a value. */
+export const exitInWords = (exit: Exit): string | undefined => {
+  if (exit._tag === "Success") return exit.value === null ? undefined : `returns ${short(exit.value)}`
+  return exit._tag === "Failure" ? `fails with ${short(exit.error)}` : "dies"
+}
+
+const deliveryInWords = (waiting: Waiting): string => {
+  const { entry: { kind, lane }, from, to } = waiting
+  const [sender, what] = [actorInWords(from), waitingInWords(waiting)]
+  if (kind === "timer") return `the timer ${JSON.stringify(lane)} of ${sender} fires ${what}`
+  if (kind === "scheduled") return `${sender} sends its dated message ${what} to ${actorInWords(to)}`
+  if (jobIn(waiting) !== undefined) return `${sender} gets ${what}`
+  return `${actorInWords(to)} gets ${what} from ${nameOf(from) === nameOf(to) ? "itself" : sender}`
+}
+
+const eventInWords = (event: Exclude<Event, { readonly _tag: "Waited" }>): string => {
+  switch (event._tag) {
+    case "Called":
+      return `${event.job ? jobInWords(event.job) : "a client"} calls ${callInWords(event.call)}`
+    case "Delivered":
+      return deliveryInWords(event.waiting)
+    case "Restarted":
+      return `${jobInWords(event.job)} ${
+        event.hasFailed ? "fails" : "is interrupted"
+      }, and attempt ${event.attempt} begins`
+    case "Ended":
+      return `${jobInWords(event.job)} ends with ${resultInWords(JSON.parse(event.ending.result))}`
+  }
+}
+
+/** The fields that differ, as in `status "held" → "paid"`. */
+const differences = (before: Schema.JsonObject, after: Schema.JsonObject): string =>
+  Object.keys({ ...before, ...after }).map((field) => [field, before[field] ?? null, after[field] ?? null] as const)
+    .filter(([, was, is]) => words(was) !== words(is))
+    .map(([field, was, is]) => `${field} ${short(was)} → ${short(is)}`).join(", ")
+
+/** `here` is the actor whose handler has run. It may have called others directly. */
+const changeInWords = ([before, after]: Change, here: Address): string => {
+  const { actor, json, key, owner, table } = after ?? before
+  const whose = owner === nameOf(here) ? "" : `in ${actorInWords(actor)}, `
+  if (table === states) {
+    if (after === undefined) return `${whose}it is deleted`
+    return whose + (before === undefined ? withValue("it is created", json) : differences(before.json, json))
+  }
+  if (before === undefined || after === undefined) return `${whose}${table} ${after ? "gains" : "loses"} ${short(json)}`
+  return `${whose}${table}[${key.map(short).join(", ")}] ${differences(before.json, json)}`
+}
+
+/** The entries that the last step has added to an outbox. A timer that only repeats is none. */
+export const addedBy = (world: Reached): ReadonlyArray<Waiting> => {
+  const { before, event } = world.last
+  const handled = event._tag === "Delivered" ? event.waiting : undefined
+  const known = new Set(contents(before).waiting.filter((one) => one !== handled).map(placeOfWaiting))
+  const isRepeat = ({ entry }: Waiting) => entry.everyMs !== undefined && entry.lane === handled?.entry.lane
+  return contents(world).waiting.filter((one) => !known.has(placeOfWaiting(one)) && !isRepeat(one))
+}
+
+const additionInWords = (waiting: Waiting, nowMs: number): string => {
+  const { entry: { dateMs, everyMs, fault, kind, lane }, to } = waiting
+  const later = dateMs === null ? "" : ` in ${durationInWords(dateMs - nowMs)}`
+  if (kind === "failed") return `fails with ${fault?.error}, and is set aside`
+  if (kind === "job") return `enqueues ${waitingInWords(waiting)}`
+  if (kind === "timer") return `sets the timer ${JSON.stringify(lane)} to fire${later}${everyMs ? " and repeat" : ""}`
+  return `sends ${waitingInWords(waiting)} to ${actorInWords(to)}${later}`
+}
+
+const effectsOf = (world: Reached): ReadonlyArray<string> => {
+  const { event } = world.last
+  if (event._tag !== "Called" && event._tag !== "Delivered") return []
+  if (event._tag === "Delivered" && event.waiting.entry.kind === "scheduled") return []
+  if (world.problem?.kind === "defect") return ["it dies"]
+  const here = event._tag === "Called" ? event.call.to : event.waiting.to
+  const answer = event._tag === "Called" ? exitInWords(event.exit) : undefined
+  const effects = [
+    ...event._tag === "Called" && event.isRepeat ? ["its key is known"] : [],
+    ...changesOf(world).map((change) => changeInWords(change, here)),
+    ...addedBy(world).map((one) => additionInWords(one, world.nowMs)),
+    ...answer === undefined ? [] : [answer],
+  ]
+  return effects.length > 0 ? effects : ["nothing changes"]
+}
+
+/** The last step to a world, and what it has changed. */
+export const stepInWords = (world: Reached): string => {
+  const { before, event } = world.last
+  const passed = durationInWords(world.nowMs - before.nowMs)
+  if (event._tag === "Waited") return `the clock moves on by ${passed}`
+  const effects = effectsOf(world).join("; ")
+  return `${world.nowMs > before.nowMs ? `${passed} later, ` : ""}${eventInWords(event)}${effects && `: ${effects}`}`
+}
+
+/** All steps to a world, each with its number. */
+export const storyInWords = (world: World): ReadonlyArray<string> =>
+  pathTo(world).map((one) => `${String(one.depth).padStart(String(world.depth).length)}. ${stepInWords(one)}`)
+
+/** The states and rows of all actors, one per line. */
+export const statesInWords = (world: World): ReadonlyArray<string> =>
+  contents(world).rows.map(({ actor, json, table }) =>
+    `${actorInWords(actor)}${table === states ? "" : `, in ${table}`}: ${words(json)}`
+  )

@@ -1,0 +1,189 @@
+/**
+ * What the attempt at a job does next. A fiber cannot be copied, so its code runs again from its start, and gets the answers
+ * that it has had so far.
+ *
+ * @module
+ */
+import { Arbitrary, Cause, Effect, Exit, Option, Result, type Schema } from "effect"
+import { failure } from "../../../actors/jobs/failures.ts"
+import type { StandIn } from "../../../actors/jobs/StandIn.ts"
+import { type Work, worksOf } from "../../../actors/jobs/Work.ts"
+import { violated } from "../../../internal/invariant.ts"
+import { messageOf } from "../../../internal/messageOf.ts"
+import { JobFailed } from "../../../actors/JobFailed.ts"
+import { type Leaf, leavesOf, mapLeaves } from "../../campaign/services/randomCalls.ts"
+import { foldValue } from "../../search/Digest.ts"
+import type { Program } from "../Program.ts"
+import { type Outcome, runAlone } from "./alone.ts"
+import { fieldOf, type Waiting } from "./Contents.ts"
+import { admit, type Admitted, type Catalog } from "./requests.ts"
+import type { Attempt } from "./World.ts"
+
+/** The next thing that an attempt does. */
+export type Next =
+  | { readonly _tag: "Calls"; readonly request: Admitted }
+  /** With a success, or with an error that the job declares. */
+  | { readonly _tag: "Answers"; readonly result: Schema.Json }
+  /** With another error. */
+  | { readonly _tag: "Fails" }
+  /** The rest happens outside, so it may end with any result that its Schema allows. */
+  | { readonly _tag: "Outside"; readonly why: string }
+  /** The search cannot follow it any further. */
+  | { readonly _tag: "Unsupported"; readonly why: string }
+
+/** The result of a job that has used up its retries, and of one that was lost too often. Any job can end so. */
+export const givenUp: ReadonlyArray<Schema.Json> = [
+  failure("its last attempt has failed"),
+  failure("it was lost", "Lost"),
+]
+  .map(({ result }) => JSON.parse(result))
+
+export const isSuccess = (result: Schema.Json): boolean => fieldOf(result, "_tag") === "Success"
+
+/** The most calls of an attempt, the most results to draw for a job, and the most attempts whose next step is kept. */
+const [maxCalls, maxResults, maxCached] = [64, 8, 50_000]
+
+/** Results with different tags and flags. */
+const drawResults = Effect.fnUntraced(function* ({ result, results }: Work) {
+  const sample = Effect.suspend(() => Arbitrary.sampleEffect(Arbitrary.schema(result), { count: 64, size: 2, seed: 1 }))
+  const drawn = yield* Effect.catchCause(sample, () => Effect.succeed([]))
+  const answers = drawn.filter((one) => !(Result.merge(one) instanceof JobFailed)).map(results().encode)
+  const admits = (json: Schema.Json) => Exit.isSuccess(results().decode(json))
+  const byShape = new Map(answers.map((one) => [JSON.stringify(tamed(one, () => ["a", 1], admits)), one]))
+  const bySuccess = Map.groupBy(byShape.values(), isSuccess)
+  return [...bySuccess.values()].flatMap((alike) => alike.slice(0, maxResults))
+})
+
+/** Replaces each leaf with the first of its candidates that has its type, and that `admits` allows. */
+export const tamed = (
+  json: Schema.Json,
+  candidates: (field: string, drawn: Leaf) => Iterable<Leaf>,
+  admits: (json: Schema.Json) => boolean,
+): Schema.Json =>
+  leavesOf(json).reduce((sofar: Schema.Json, [drawn, field], place) => {
+    for (const candidate of candidates(field, drawn)) {
+      if (typeof candidate !== typeof drawn) continue
+      let index = 0
+      const changed = mapLeaves(sofar, (leaf) => index++ === place ? candidate : leaf)
+      if (admits(changed)) return changed
+    }
+    return sofar
+  }, json)
+
+/** A kind of job. */
+interface Kind {
+  readonly work: Work
+  readonly run: StandIn["run"] | undefined
+  readonly hasStandIn: boolean
+  readonly drawn: ReadonlyArray<Schema.Json>
+}
+
+const idOf = ({ entry }: Waiting): string => entry.id ?? violated("a job has no id")
+
+export class Jobs {
+  /** The jobs whose own code has called the cluster. */
+  readonly calling: Set<string> = new Set()
+  /** Why the search could not follow a job to its end, by its name. */
+  readonly gaps: Map<string, Extract<Next, { readonly why: string }>> = new Map()
+  readonly #kinds: ReadonlyMap<string, Kind>
+  readonly #catalog: Catalog
+  readonly #nexts = new Map<string, Next>()
+  readonly #results = new Map<string, ReadonlyArray<Schema.Json>>()
+
+  private constructor(kinds: ReadonlyArray<Kind>, catalog: Catalog) {
+    this.#kinds = new Map(kinds.map((kind) => [kind.work.name, kind]))
+    this.#catalog = catalog
+  }
+
+  static make({ runJobs = [], services, standIns = [] }: Program, catalog: Catalog): Effect.Effect<Jobs> {
+    const kindOf = (work: Work) =>
+      Effect.map(drawResults(work), (drawn): Kind => {
+        const standIn = standIns.find(({ job }) => job.name === work.name)
+        const run = standIn?.run ?? (runJobs.includes(work.name) ? work.run : undefined)
+        return { work, run, hasStandIn: standIn !== undefined, drawn }
+      })
+    return Effect.map(Effect.forEach(new Set(services.flatMap(worksOf)), kindOf), (kinds) => new Jobs(kinds, catalog))
+  }
+
+  workOf(job: Waiting): Work {
+    return this.#kindOf(job).work
+  }
+
+  hasStandIn(job: Waiting): boolean {
+    return this.#kindOf(job).hasStandIn
+  }
+
+  /** `nowMs` counts only if the attempt has made no call yet. */
+  next(job: Waiting, attempt: Attempt, nowMs: number): Next {
+    const { answers, beganMs = nowMs, number } = attempt
+    const key = JSON.stringify([idOf(job), attempt.job, job.entry.payload, number, beganMs, answers])
+    return cached(this.#nexts, key, () => {
+      const next = this.#run(job, attempt, beganMs)
+      if ("why" in next && this.gaps.get(attempt.job)?._tag !== "Unsupported") this.gaps.set(attempt.job, next)
+      if (next._tag === "Calls" && !this.hasStandIn(job)) this.calling.add(attempt.job)
+      return next
+    })
+  }
+
+  /** Results that the Schemas of a job allow. Their texts are its own, as a receipt is, unless its payload has the field. */
+  drawnResults(job: Waiting): ReadonlyArray<Schema.Json> {
+    const { drawn, work } = this.#kindOf(job)
+    return cached(this.#results, `${work.name} ${idOf(job)} ${job.entry.payload}`, () => {
+      const given = leavesOf(job.payload)
+      const text = `${work.name.toLowerCase()}-${idOf(job).slice(-6)}`
+      const candidates = (field: string) => [...given.flatMap(([leaf, own]) => own === field ? [leaf] : []), text, 1]
+      return drawn.map((one) => tamed(one, candidates, (json) => Exit.isSuccess(work.results().decode(json))))
+    })
+  }
+
+  #kindOf({ entry: { procedure } }: Waiting): Kind {
+    return this.#kinds.get(procedure) ?? violated(`there is no job "${procedure}"`)
+  }
+
+  #run(job: Waiting, { answers, number }: Attempt, beganMs: number): Next {
+    const { run, work } = this.#kindOf(job)
+    if (run === undefined) return { _tag: "Outside", why: "it has no stand-in" }
+    if (answers.length >= maxCalls) return { _tag: "Unsupported", why: `an attempt makes ${maxCalls} calls or more` }
+    const [id, left] = [idOf(job), [...answers]]
+    let nowMs = beganMs
+    let asked: Admitted | string | undefined
+    const code = Effect.flatMap(work.payloads().decode(job.payload), (payload) => run(payload, { id, attempt: number }))
+    const outcome = runAlone(code, {
+      seed: foldValue(number, id),
+      nowMs: () => nowMs,
+      sleepUntil: (dateMs) => nowMs = dateMs,
+      answer: (call, context) => {
+        if (left.length === 0) asked ??= admit(this.#catalog, call, context)
+        return left.shift()
+      },
+    })
+    if (asked === undefined) return this.#endOf(job, outcome, answers.at(-1)?._tag === "Failure")
+    return typeof asked === "string" ? { _tag: "Unsupported", why: asked } : { _tag: "Calls", request: asked }
+  }
+
+  /** A job's own code may fail only because it is shut in, or lacks its settings. So its error counts only after a refusal. */
+  #endOf(job: Waiting, outcome: Outcome, wasRefused: boolean): Next {
+    if (outcome._tag === "Stopped") return violated("an attempt was stopped without a call")
+    if (outcome._tag !== "Exited") return outcome
+    const { exit } = outcome
+    const { hasStandIn, work } = this.#kindOf(job)
+    const answer: Option.Option<Result.Result<unknown, unknown>> = Exit.isSuccess(exit)
+      ? Option.some(Result.succeed(exit.value))
+      : Option.map(Option.filter(Cause.findErrorOption(exit.cause), work.isAnswer), Result.fail)
+    if (Option.isSome(answer)) {
+      return Result.match(Result.try(() => work.results().encode(answer.value)), {
+        onSuccess: (result): Next => ({ _tag: "Answers", result }),
+        onFailure: (): Next => ({ _tag: "Unsupported", why: "its result does not match its Schema" }),
+      })
+    }
+    const error = Exit.isFailure(exit) ? Cause.squash(exit.cause) : undefined
+    return hasStandIn || wasRefused ? { _tag: "Fails" } : { _tag: "Outside", why: `it fails here: ${messageOf(error)}` }
+  }
+}
+
+const cached = <A>(known: Map<string, A>, key: string, compute: () => A): A => {
+  if (known.size >= maxCached) known.clear()
+  const value = known.get(key) ?? compute()
+  known.set(key, value)
+  return value
+}

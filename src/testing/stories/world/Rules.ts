@@ -1,0 +1,316 @@
+/**
+ * Which steps the guarantees allow in a world, and where they lead:
+ *
+ * - Messages keep their order per sender and receiver. Otherwise each may take any time.
+ * - A timer may be late, but never early. Those of one actor fire in the order of their dates.
+ * - A job runs when it is the first of its lane. An attempt may be repeated after any call, and the job may be given up.
+ * - A call with a known key gets the first answer again.
+ *
+ * @module
+ */
+import { Effect, Equal, Exit, Result, type Schema } from "effect"
+import type { Ending } from "../../../actors/jobs/Progress.ts"
+import * as Outbox from "../../../actors/Outbox.ts"
+import { violated } from "../../../internal/invariant.ts"
+import type { Invariant } from "../../../replicated/Invariant.ts"
+import { rememberedMs } from "../../../replicated/machine/limits.ts"
+import { readyMade } from "../../../serve/services.ts"
+import { defectInWords } from "../../campaign/services/audit/Journal.ts"
+import { problemWith } from "../../campaign/services/audit/Replay.ts"
+import { foldValue } from "../../search/Digest.ts"
+import { withTraps } from "../../simulation/RealWorldTraps.ts"
+import type { Program } from "../Program.ts"
+import { type Call, nameOf, type OfJob, placeOf, type Step } from "../Step.ts"
+import { Chance } from "./Chance.ts"
+import type { Waiting } from "./Contents.ts"
+import { givenUp, isSuccess, Jobs, type Next } from "./Jobs.ts"
+import { Machine, type Request, type Version } from "./Machine.ts"
+import { type Admitted, callOf, type Catalog, keysOfRequest, requestOf } from "./requests.ts"
+import { type Attempt, contents, endMs, type Event, type Problem, type Reached, startMs, type World } from "./World.ts"
+
+/** What a step has done, and what it changes besides the states of services. */
+type Done = Partial<Pick<World, "attempts" | "remembered">> & { readonly event: Event }
+
+/** The services of a program, and the others that it may reach. */
+const catalogOf = ({ invariants = [], services }: Program): Catalog => {
+  const all = new Map(
+    [...readyMade, ...invariants.flatMap((one) => one.services), ...services].map((one) => [one.name, one]),
+  )
+  for (const { uses = [] } of all.values()) for (const one of uses) all.set(one.name, all.get(one.name) ?? one)
+  return all
+}
+
+/** The call by which a job ends. */
+export const finishing = ({ entry }: Waiting, ending: Ending): Request => {
+  const id = entry.id ?? violated("a job has no id")
+  return { service: entry.service, procedure: "_finish", payload: { entry: Outbox.keyOf(entry), id, ...ending } }
+}
+
+const isSame = (one: Schema.Json, other: Schema.Json): boolean => Equal.equals(one, other)
+
+/** Only the first entry of a lane is due. */
+const heads = (world: World, kind: "message" | "job"): ReadonlyArray<Waiting> =>
+  contents(world).waiting.filter(({ entry }) => entry.kind === kind && entry.dueMs !== null)
+
+const dateOf = ({ entry }: Waiting): number => entry.dateMs ?? Infinity
+
+/** The earliest timer or dated message of each actor, the earliest first. */
+export const nextTimers = (world: World): ReadonlyArray<Waiting> => {
+  const dated = contents(world).waiting.filter((one) => dateOf(one) <= endMs).sort((a, b) => dateOf(a) - dateOf(b))
+  return Array.from(Map.groupBy(dated, ({ from }) => nameOf(from)).values(), ([first]) => first ?? violated("no timer"))
+}
+
+/** The jobs that can run, each with the part of a step that names it. */
+const readyJobs = (world: World): ReadonlyArray<readonly [Waiting, Omit<OfJob, "_tag">]> => {
+  const ready = heads(world, "job").toSorted((a, b) => a.entry.number - b.entry.number)
+  return [...Map.groupBy(ready, ({ entry, from }) => `${entry.procedure} ${nameOf(from)}`).values()].flatMap((alike) =>
+    alike.map((job, index) => [job, { of: job.from, job: job.entry.procedure, ...index > 0 && { index } }] as const)
+  )
+}
+
+const idOf = ({ entry }: Waiting): string => entry.id ?? violated("a job has no id")
+
+export const attemptAt = ({ attempts }: World, job: Waiting): Attempt =>
+  attempts.get(idOf(job)) ?? { job: job.entry.procedure, number: 1, answers: [] }
+
+/** Runs handlers so that one which reads the real clock, or draws from `Math.random`, dies. */
+export const trapped = <A>(run: () => A): A => {
+  const identities = new Chance()
+  return withTraps({ caught: () => {}, identity: () => identities.nextDoubleUnsafe() }, run)
+}
+
+export class Rules {
+  readonly program: Program
+  readonly catalog: Catalog
+  readonly jobs: Jobs
+  readonly #chance = new Chance()
+  readonly #machine: Machine
+  readonly #empty: ReadonlyArray<Version>
+
+  private constructor(program: Program, catalog: Catalog, jobs: Jobs) {
+    this.program = program
+    this.catalog = catalog
+    this.jobs = jobs
+    this.#machine = new Machine(Array.from(catalog.values(), (service) => this.#chance.drawnBy(service)))
+    this.#empty = this.#machine.versions()
+  }
+
+  static make(program: Program): Effect.Effect<Rules> {
+    const catalog = catalogOf(program)
+    return Effect.map(Jobs.make(program, catalog), (jobs) => new Rules(program, catalog, jobs))
+  }
+
+  /** The world before any step. */
+  start(seed: number): World {
+    const nothing = { draws: new Map(), attempts: new Map(), remembered: new Map() }
+    const world = { seed, versions: this.#empty, nowMs: startMs, depth: 0, ...nothing }
+    return { ...world, problem: this.#broken(world.versions, ({ isAtRest }) => isAtRest !== true) }
+  }
+
+  /** Whether a client can make this call. */
+  accepts(call: Call): boolean {
+    const request = requestOf(this.catalog, call)
+    const found = request && this.#machine.find(request.service, request.procedure)
+    return request !== undefined && typeof found === "object" &&
+      Exit.isSuccess(found.procedure.payload.decode(request.payload))
+  }
+
+  /** The steps that deliver a message. One to a type that the program lacks waits for ever. */
+  messages(world: World): ReadonlyArray<Step> {
+    return heads(world, "message").filter(({ entry }) => this.catalog.has(entry.service))
+      .map(({ entry: { procedure }, from, to }) => ({ _tag: "Message", from, to, procedure }))
+  }
+
+  /** The steps that fire a timer, the earliest first. */
+  timers(world: World): ReadonlyArray<Step> {
+    return nextTimers(world).map(({ entry: { procedure }, from }) => ({ _tag: "Timer", of: from, procedure }))
+  }
+
+  /** The steps of jobs: those by which they go on as they should, and those by which something goes wrong. */
+  ofJobs(world: World): { readonly usual: ReadonlyArray<Step>; readonly faults: ReadonlyArray<Step> } {
+    const [usual, faults]: [Array<Step>, Array<Step>] = [[], []]
+    for (const [job, named] of readyJobs(world)) {
+      const attempt = attemptAt(world, job)
+      if (!this.#hasPlace(world, job, attempt)) continue
+      const next = this.jobs.next(job, attempt, world.nowMs)
+      const endings = this.#otherResults(job, attempt, next).map((result): Step => ({
+        _tag: "JobEnd",
+        ...named,
+        result,
+      }))
+      const isUsual = (step: Step) => "result" in step && step.result !== undefined && isSuccess(step.result)
+      if (next._tag === "Calls") usual.push({ _tag: "JobCall", ...named })
+      if (next._tag === "Answers") usual.push({ _tag: "JobEnd", ...named })
+      if (next._tag === "Fails") usual.push({ _tag: "JobAgain", ...named })
+      else if (this.#mayRestart(job, attempt, next)) faults.push({ _tag: "JobAgain", ...named })
+      usual.push(...endings.filter(isUsual))
+      faults.push(...endings.filter((step) => !isUsual(step)))
+    }
+    return { usual, faults }
+  }
+
+  /** The world after a step; `undefined` if the step is not possible. */
+  take(before: World, step: Step): Reached | undefined {
+    const place = placeOf(step)
+    const actor = place === undefined ? "" : nameOf(place)
+    const draws = before.draws.get(actor) ?? 0
+    const seed = foldValue(before.seed, [actor, draws])
+    this.#chance.reset(seed)
+    const done = this.#perform(before, step)
+    const defect = this.#machine.takeDefect()
+    if (done === undefined) return undefined
+    const { attempts = before.attempts, event, remembered = before.remembered } = done
+    const versions = this.#machine.versions(before.versions)
+    const hasChanged = ({ name }: { readonly name: string }) =>
+      versions.some((one, index) => one.service.name === name && one !== before.versions[index])
+    const problem: Problem | undefined = defect === undefined
+      ? this.#broken(versions, ({ isAtRest, services }) => isAtRest !== true && services.some(hasChanged))
+      : { kind: "defect", name: defect[0], what: defectInWords(...defect) }
+    return {
+      seed: before.seed,
+      versions,
+      nowMs: this.#machine.nowMs,
+      draws: this.#chance.hasDrawn ? new Map(before.draws).set(actor, draws + 1) : before.draws,
+      attempts,
+      remembered,
+      depth: before.depth + 1,
+      last: { before, step, event, seed },
+      problem,
+    }
+  }
+
+  /** The first invariant that is broken if nothing waits any more in this world. */
+  problemAtRest({ versions }: World): Problem | undefined {
+    const problem = this.#broken(versions, ({ isAtRest }) => isAtRest === true)
+    return problem && { ...problem, what: `at rest, ${problem.what}` }
+  }
+
+  #broken(versions: ReadonlyArray<Version>, applies: (invariant: Invariant) => boolean): Problem | undefined {
+    const stateOf = ({ name }: { readonly name: string }) =>
+      (versions.find(({ service }) => service.name === name) ?? violated(`there is no service "${name}"`)).state.value
+    for (const invariant of this.program.invariants ?? []) {
+      const what = applies(invariant) ? problemWith(invariant, invariant.services.map(stateOf)) : undefined
+      if (what !== undefined) return { kind: "invariant", name: invariant.name, what }
+    }
+  }
+
+  #perform(world: World, step: Step): Done | undefined {
+    switch (step._tag) {
+      case "Call": {
+        const request = requestOf(this.catalog, step)
+        return request && this.#call(world, request)
+      }
+      case "Message": {
+        const isMeant = ({ entry, from, to }: Waiting) =>
+          entry.procedure === step.procedure && isSame(from, step.from) && isSame(to, step.to)
+        const message = heads(world, "message").find(isMeant)
+        return message && this.catalog.has(message.entry.service) ? this.#deliver(world, message) : undefined
+      }
+      case "Timer": {
+        const timer = nextTimers(world).find(({ from }) => isSame(from, step.of))
+        return timer?.entry.procedure === step.procedure ? this.#deliver(world, timer) : undefined
+      }
+      case "Wait":
+        if (step.ms <= 0 || world.nowMs + step.ms > endMs) return undefined
+        this.#machine.restore(world.versions, world.nowMs + step.ms)
+        return { event: { _tag: "Waited" } }
+      default:
+        return this.#ofJob(world, step)
+    }
+  }
+
+  /** A key that has expired would count again. Nobody is taken to repeat a call that late. */
+  #call(world: World, request: Admitted, job?: Waiting): Done | undefined {
+    const { nowMs, remembered, versions } = world
+    const keys = keysOfRequest(this.catalog.get(request.service) ?? violated("a call has no service"), request)
+    const known = keys.map((key) => remembered.get(key)).find((one) => one !== undefined)
+    if (known !== undefined && known.untilMs <= nowMs) return undefined
+    this.#machine.restore(versions, nowMs)
+    const exit = known?.exit ?? this.#machine.call(request)
+    if (exit === undefined) return undefined
+    const event = {
+      _tag: "Called",
+      request,
+      call: callOf(this.catalog, request),
+      exit,
+      isRepeat: known !== undefined,
+      ...job && { job },
+    } as const
+    if (known !== undefined || keys.length === 0) return { event }
+    const added = keys.map((key) => [key, { exit, untilMs: nowMs + rememberedMs }] as const)
+    return { event, remembered: new Map([...remembered, ...added]) }
+  }
+
+  #deliver({ nowMs, versions }: World, waiting: Waiting): Done {
+    this.#machine.restore(versions, Math.max(nowMs, waiting.entry.dateMs ?? nowMs))
+    this.#machine.deliver(waiting.from[0], waiting.entry)
+    return { event: { _tag: "Delivered", waiting } }
+  }
+
+  #ofJob(world: World, { _tag, index, job: name, of, result }: OfJob): Done | undefined {
+    const [job] =
+      readyJobs(world).find(([, one]) =>
+        one.job === name && isSame(one.of, of) && one.index === (index || undefined)
+      ) ?? []
+    if (job === undefined) return undefined
+    const attempt = attemptAt(world, job)
+    if (!this.#hasPlace(world, job, attempt)) return undefined
+    const next = this.jobs.next(job, attempt, world.nowMs)
+    const attemptsWith = (latest: Attempt) => new Map(world.attempts).set(idOf(job), latest)
+    if (_tag === "JobEnd") return this.#end(world, job, next, result)
+    if (_tag === "JobAgain") {
+      if (!this.#mayRestart(job, attempt, next)) return undefined
+      this.#machine.restore(world.versions, world.nowMs)
+      const event = { _tag: "Restarted", job, attempt: attempt.number + 1, hasFailed: next._tag === "Fails" } as const
+      return { event, attempts: attemptsWith({ job: name, number: event.attempt, answers: [] }) }
+    }
+    const done = next._tag === "Calls" ? this.#call(world, next.request, job) : undefined
+    if (done?.event._tag !== "Called") return undefined
+    const answers = [...attempt.answers, done.event.exit]
+    return { ...done, attempts: attemptsWith({ beganMs: world.nowMs, ...attempt, answers }) }
+  }
+
+  #end(world: World, job: Waiting, next: Next, given: Schema.Json | undefined): Done | undefined {
+    const result = given ?? (next._tag === "Answers" ? next.result : undefined)
+    const decoded = result === undefined ? undefined : this.jobs.workOf(job).results().decode(result)
+    if (decoded === undefined || Exit.isFailure(decoded)) return undefined
+    const isOwn = given === undefined || (next._tag === "Answers" && isSame(given, next.result))
+    const isOther = !isOwn && this.#otherResults(job, attemptAt(world, job), next).some((one) => isSame(one, given))
+    if (!isOwn && !isOther && next._tag !== "Outside") return undefined
+    const ending = { result: JSON.stringify(result), error: Result.isFailure(decoded.value) ? "it has failed" : null }
+    this.#machine.restore(world.versions, world.nowMs)
+    this.#machine.call(finishing(job, ending))
+    const attempts = new Map(world.attempts)
+    attempts.delete(idOf(job))
+    const isDrawn = !isOwn && !givenUp.some((one) => isSame(one, given))
+    return { event: { _tag: "Ended", job, ending, isDrawn }, attempts }
+  }
+
+  /** Whether the job's `concurrency` lets this attempt run. */
+  #hasPlace(world: World, job: Waiting, { answers, job: name }: Attempt): boolean {
+    if (answers.length > 0 || world.attempts.size === 0) return true
+    const running = heads(world, "job").map((one) => attemptAt(world, one))
+      .filter((other) => other.job === name && other.answers.length > 0)
+    return running.length < this.jobs.workOf(job).concurrency
+  }
+
+  /** Another attempt is always possible. But if this one has had no effect, only a stand-in can tell the difference. */
+  #mayRestart(job: Waiting, { answers }: Attempt, next: Next): boolean {
+    return answers.length > 0 || next._tag === "Fails" || this.jobs.hasStandIn(job)
+  }
+
+  /**
+   * The results with which a job may end although its code has not given them. Code that calls nothing stands for the outside,
+   * which may also answer with a declared error. A failure that no `onResult` takes would only wait for an operator.
+   */
+  #otherResults(job: Waiting, { answers }: Attempt, next: Next): ReadonlyArray<Schema.Json> {
+    const isAwaited = job.entry.isAwaited === true
+    const failures = isAwaited || next._tag === "Fails" ? givenUp : []
+    if (next._tag === "Outside") {
+      const drawn = this.jobs.drawnResults(job)
+      return isAwaited ? [...drawn, ...failures] : drawn.filter(isSuccess).slice(0, 1)
+    }
+    const standsForOutside = isAwaited && next._tag === "Answers" && answers.length === 0 && !this.jobs.hasStandIn(job)
+    return standsForOutside ? [...this.jobs.drawnResults(job).filter((one) => !isSuccess(one)), ...failures] : failures
+  }
+}
