@@ -3,7 +3,7 @@ import process from "node:process"
 import { expect, it, onTestFinished } from "vitest"
 import { boot } from "../cli/program.ts"
 import { bundle } from "../support/bundle.ts"
-import { useBrowser } from "../trace/browser.ts"
+import { hide, useBrowser } from "../trace/browser.ts"
 
 const open = useBrowser()
 
@@ -38,4 +38,10 @@ it("two pages write while the leader is killed, and no line that they have drawn
     expect(drawn.filter(([count, set], at) => count !== set.size || drawn[at - 1]?.[1].isSubsetOf(set) === false))
       .toEqual([])
   }
+
+  // In a hidden tab, a call ends without a timer.
+  const hidden = pages[0]!
+  await hide(hidden)
+  await hidden.dispatchEvent("#add", "click")
+  await hidden.locator("#lines[aria-busy=false]", { hasText: /^a8 / }).waitFor()
 })

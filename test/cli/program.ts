@@ -209,9 +209,15 @@ export const temporaryDirectory = (): string => {
 
 type Environment = { readonly [variable: string]: string }
 
-const bootIn = (directory: string, follow: (child: Child) => Running, env?: Environment, program?: string): Booted => {
+const bootIn = (
+  directory: string,
+  follow: (child: Child) => Running,
+  env?: Environment,
+  program?: string,
+  flags: ReadonlyArray<string> = [],
+): Booted => {
   const port = freePorts()
-  const running = follow(start(["start", "--directory", directory, "--port", `${port}`], env, program))
+  const running = follow(start(["start", "--directory", directory, "--port", `${port}`, ...flags], env, program))
   const up = () => running.shown(leaderOfAll)
   return { ...running, nodes: addressesAt(port), port, directory, up }
 }
@@ -220,10 +226,10 @@ const bootIn = (directory: string, follow: (child: Child) => Running, env?: Envi
 export const boot = (env?: Environment, program?: string): Booted => bootIn(temporaryDirectory(), follow, env, program)
 
 /** One cluster for all tests of a `describe`. They must leave it running, and use keys of their own. */
-export const sharedCluster = (env?: Environment): () => Booted => {
+export const sharedCluster = (env?: Environment, program?: string, flags?: ReadonlyArray<string>): () => Booted => {
   let cluster: Booted
   beforeAll(async () => {
-    cluster = bootIn(mkdtempSync(join(tmpdir(), "synod-")), watch, env)
+    cluster = bootIn(mkdtempSync(join(tmpdir(), "synod-")), watch, env, program, flags)
     await cluster.up()
   })
   beforeEach(() => printOnFailure(cluster))

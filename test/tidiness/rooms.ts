@@ -109,6 +109,7 @@ export const rooms: ReadonlyArray<Room> = [
   room("client/optimistic", []),
   // Only types come from the wire. A test bundles the entry, and finds neither Effect nor a node's code in it.
   room("client", ["tokens", "replicated/wire"]),
+  room("react", ["client", "client/optimistic"]),
   room("atom", ["client/optimistic", "replicated/client", "model"]),
   room("partitions", ["replicated", ...wings, ...protocols, "encodings", "closures"]),
   room("services", [...services, ...protocols, "encodings"]),

@@ -57,3 +57,12 @@ export const useBrowser = (): (what: string | URL, look?: Look) => Promise<Opene
     return { page, errors, requests }
   }
 }
+
+/** Makes a page a hidden tab at its worst, in which no new timer ever fires. Playwright keeps real tabs visible. */
+export const hide = async (page: Page): Promise<void> => {
+  await page.evaluate(`{
+    Object.defineProperties(document, { hidden: { value: true }, visibilityState: { value: "hidden" } })
+    globalThis.setTimeout = () => 0
+    document.dispatchEvent(new Event("visibilitychange", { bubbles: true }))
+  }`)
+}

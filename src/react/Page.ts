@@ -1,0 +1,187 @@
+/**
+ * Runs the model of optimistic updates (`client/optimistic`) on a client with promises, for all components that use that client.
+ *
+ * @module
+ */
+import { type Outcome, SynodError } from "../client/errors.ts"
+import { Calls } from "../client/optimistic/Calls.ts"
+import { type Change, Display, type Update } from "../client/optimistic/Display.ts"
+import type { Controls, Live, Snapshot } from "../client/types.ts"
+import { violated } from "../internal/invariant.ts"
+import type { Preloaded } from "./preload.ts"
+
+/** A snapshot as the components see it. */
+export type Shown<A = unknown, E = unknown> = Snapshot<A, E> & { readonly isOptimistic?: true }
+
+export const loading: Shown<never, never> = { status: "loading" }
+
+/** A query stays this long after its last use. React mounts twice in StrictMode, and not at all while a component is suspended. */
+const lingerMs = 1000
+
+const after = (delayMs: number, then: () => void): () => void => {
+  const timer = setTimeout(then, delayMs)
+  return () => clearTimeout(timer)
+}
+
+/** A hidden tab would delay a timer. */
+const soon = (then: () => void): () => void => {
+  let isWanted = true
+  queueMicrotask(() => isWanted && then())
+  return () => isWanted = false
+}
+
+/** A live query that components use. */
+interface Mounted {
+  /** The latest snapshot that the display has got. */
+  latest: Snapshot<unknown>
+  shown: Shown
+  /** Resolves when it has an answer. */
+  ready: Promise<void> | undefined
+  cancelLinger: (() => void) | undefined
+  readonly listeners: Set<() => void>
+  readonly unmount: () => void
+}
+
+/** The answers with which a server has rendered the page. */
+export interface FirstAnswers {
+  /** By the key of their query. */
+  readonly all: ReadonlyMap<string, Shown>
+  /** Each serves once, and only the user for whom it was read. Later it would be out of date. */
+  readonly unused: Set<string>
+  readonly user: number
+}
+
+/** The live queries and calls of one client. */
+export class Page {
+  readonly client: Controls
+  private readonly mounted = new Map<Live<unknown>, Mounted>()
+  private readonly firstAnswers = new WeakMap<Preloaded, FirstAnswers>()
+  private readonly display = new Display<Live<unknown>, Snapshot<unknown>>({
+    show: (changes) => this.show(changes),
+    report: (error) => console.error("An optimistic update has thrown, and is left out.", error),
+  })
+  /** The client gives the outcome of a call only when its live queries are current. */
+  private readonly calls = new Calls(this.display, { after, whenCurrent: (_, then) => soon(then) })
+
+  constructor(client: Controls) {
+    this.client = client
+    client.user.subscribe(() => this.changeUser())
+  }
+
+  firstAnswersOf(preloaded: Preloaded): FirstAnswers {
+    const known = this.firstAnswers.get(preloaded)
+    if (known !== undefined) return known
+    const all = new Map(Object.entries(preloaded).map(([key, data]) => [key, { status: "success", data } as const]))
+    const first = { all, unused: new Set(all.keys()), user: this.client.user.get() }
+    this.firstAnswers.set(preloaded, first)
+    return first
+  }
+
+  /** What a query shows. It starts nothing, since React may throw the render away. */
+  get(live: Live<unknown>, first: FirstAnswers): Shown {
+    const shown = this.mounted.get(live)?.shown ?? (this.display.isFree(live) ? live.get() : loading)
+    const isOffered = first.unused.has(live.key) && first.user === this.client.user.get()
+    return (shown.status === "loading" && isOffered ? first.all.get(live.key) : undefined) ?? shown
+  }
+
+  subscribe(live: Live<unknown>, first: FirstAnswers, listener: () => void): () => void {
+    const mounted = this.mount(live, first)
+    mounted.cancelLinger?.()
+    mounted.listeners.add(listener)
+    return () => {
+      if (mounted.listeners.delete(listener) && mounted.listeners.size === 0) {
+        mounted.cancelLinger = after(lingerMs, mounted.unmount)
+      }
+    }
+  }
+
+  /** Runs a query that is loading until it has an answer. It is the same promise until then. */
+  ready(live: Live<unknown>, first: FirstAnswers): Promise<void> {
+    const mounted = this.mount(live, first)
+    return mounted.ready ??= new Promise((resolve) => {
+      const look = () => {
+        if (mounted.shown.status === "loading") return
+        mounted.ready = undefined
+        unsubscribe()
+        resolve()
+      }
+      const unsubscribe = this.subscribe(live, first, look)
+      queueMicrotask(look)
+    })
+  }
+
+  /** Shows updates at once, and sends a call in its turn. Resolves once the components have been told of its effect. */
+  async call<A, E>(
+    updates: ReadonlyArray<Update<Live<unknown>, Snapshot<unknown>>>,
+    send: () => Promise<Outcome<A, E>>,
+  ): Promise<Outcome<A, E>> {
+    const call = this.calls.begin(updates)
+    const outcome = await new Promise<Outcome<A, E>>((resolve) =>
+      call.whenDue((isWanted) => resolve(isWanted ? send() : notSent()))
+    )
+    if (outcome.status === "success") await new Promise<void>(call.succeed)
+    else call.fail()
+    return outcome
+  }
+
+  private mount(live: Live<unknown>, first: FirstAnswers): Mounted {
+    const known = this.mounted.get(live)
+    if (known !== undefined) return known
+    const shown = this.get(live, first)
+    first.unused.delete(live.key)
+    const leave = this.display.mount(live, shown)
+    const unsubscribe = live.subscribe(() => live.get() === mounted.latest || this.takeRound())
+    const unmount = () => {
+      this.mounted.delete(live)
+      unsubscribe()
+      leave()
+    }
+    const latest = live.get()
+    const mounted: Mounted = { latest, shown, ready: undefined, cancelLinger: undefined, listeners: new Set(), unmount }
+    this.mounted.set(live, mounted)
+    if (latest !== shown && latest.status !== "loading") this.display.answer(live, latest)
+    return mounted
+  }
+
+  /** When the first listener of a round runs, all queries have their new answers. */
+  private takeRound(): void {
+    this.take([...this.mounted].filter(([live, { latest }]) => live.get() !== latest))
+  }
+
+  private changeUser(): void {
+    this.calls.changeUser()
+    this.take(this.mounted)
+  }
+
+  private take(queries: Iterable<readonly [Live<unknown>, Mounted]>): void {
+    for (const [live, mounted] of queries) {
+      mounted.latest = live.get()
+      this.display.answer(live, mounted.latest)
+    }
+    this.display.show()
+  }
+
+  /** No listener runs before all queries have changed. */
+  private show(changes: ReadonlyArray<Change<Live<unknown>, Snapshot<unknown>>>): void {
+    const listeners = changes.flatMap(({ answer, isOptimistic, query }) => {
+      const mounted = this.mounted.get(query) ?? violated("a query is on display, but no component uses it")
+      mounted.shown = isOptimistic && answer.status === "success" ? { ...answer, isOptimistic } : answer
+      return [...mounted.listeners]
+    })
+    for (const listener of listeners) listener()
+  }
+}
+
+const notSent = (): Outcome<never, never> => ({
+  status: "failure",
+  error: new SynodError("UserChanged", "the call was not sent, since the user has changed"),
+})
+
+const pages = new WeakMap<Controls, Page>()
+
+/** A page lives as long as its client. So no provider opens or closes anything, however often React mounts it. */
+export const pageOf = (client: Controls): Page => {
+  const page = pages.get(client) ?? new Page(client)
+  pages.set(client, page)
+  return page
+}

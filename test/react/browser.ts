@@ -1,0 +1,26 @@
+/// <reference lib="dom" />
+/** Starts `page.tsx` in a browser, or continues from what a server has rendered. */
+// @ts-types="@types/react"
+import { createElement } from "react"
+// @ts-types="@types/react-dom/client"
+import { createRoot, hydrateRoot } from "react-dom/client"
+import { createClient } from "@synod/synod/client"
+import type * as App from "./board.ts"
+import { Page, type PageProps, probes, tokenOf } from "./page.tsx"
+
+let user: string | null = "ada"
+const synod = createClient<typeof App>({ url: "/", token: () => user && tokenOf(user), timeoutMs: 120_000 })
+
+const signIn = (name: string | null) => {
+  user = name
+  synod.refreshToken()
+}
+
+const start = (props: Omit<PageProps, "synod">) => {
+  const main = document.querySelector("main")!
+  const page = createElement(Page, { ...props, synod })
+  if (props.preloaded === undefined) createRoot(main).render(page)
+  else hydrateRoot(main, page)
+}
+
+Object.assign(globalThis, probes, { signIn, start })
