@@ -1,10 +1,11 @@
 /** A client with short tokens at a replica, in virtual time. */
 import { expect } from "@effect/vitest"
 import { cannotDecide, Live, ReadOnly, ReplicatedClient, ReplicatedService, SignIn, validUntil } from "@synod/synod"
-import { Clock, Context, DateTime, Effect, Fiber, Layer, Schema, Stream } from "effect"
+import { Clock, Context, DateTime, Effect, Fiber, Layer, Option, Schema, Stream } from "effect"
 import { Headers } from "effect/http"
 import { Rpc, RpcGroup, RpcMiddleware } from "effect/rpc"
 import type { ReplicatedLogService } from "../../src/protocols/ReplicatedLog.ts"
+import { liveQueries } from "../../src/replicated/client/live/sources.ts"
 import type { messages, ReplicaService } from "../../src/replicated/mod.ts"
 import { replicaOn, world } from "../replicated/fixture.ts"
 import { collect } from "../replicated/live/Board.ts"
@@ -132,6 +133,8 @@ world(
         _tag: "Unavailable",
         problem: expect.stringContaining("offline"),
       })
+      const stall = Stream.unwrap(Effect.map(liveQueries, ({ stall }) => stall))
+      expect(Option.getOrThrow(yield* withClient(Stream.runHead(stall)))).toContain("offline")
       provider.isDown = false
       yield* withClient(Effect.andThen(Effect.delay(add, "15 seconds"), Live.caughtUp))
       expect(counts).toEqual(["0 for ann", "1 for ann"])

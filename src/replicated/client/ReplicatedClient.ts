@@ -149,6 +149,15 @@ const makeReport = Effect.fnUntraced(function* (fork: Fork): Effect.fn.Return<Re
   return { reporter, changes: SubscriptionRef.changes(ref) }
 })
 
+/** While the user's token cannot be had, that is why queries wait, whatever their route has seen. */
+const blaming = (tokens: UserTokens | undefined, { changes, reporter }: Report): Report => ({
+  changes,
+  reporter: () => {
+    const report = reporter()
+    return (problem) => report(problem && (tokens?.problem ?? problem))
+  },
+})
+
 /** Makes a client for one or more nodes. When its scope closes, the client closes its session and disconnects. */
 export const make = (
   transports: ReadonlyArray<Transport>,
@@ -212,7 +221,7 @@ const ofCluster = Effect.fnUntraced(function* (
   const nodes = nodesOf(transports, first, options, { after, fork, onOutage: outage.reporter(), tokens })
   const deadlines = new Deadlines(Duration.toMillis(timeout), { after, nowMs: () => monotonicMs(clock) }, expireAll)
   const waits = new LongWaits(after, (warning) => fork(Effect.logWarning(warning)))
-  const { close, requests } = requestsTo(nodes, deadlines, after, stall, waits)
+  const { close, requests } = requestsTo(nodes, deadlines, after, blaming(tokens, stall), waits)
   yield* Effect.addFinalizer(close)
   if (options.returnsToFirst && nodes.first !== undefined) {
     yield* Effect.forkScoped(keepTo(nodes.first, nodes, deadlines))

@@ -45,6 +45,11 @@ export class UserTokens {
 
   readonly refresh: Effect.Effect<void> = Effect.sync(() => this.tokens.refresh())
 
+  /** Why requests wait for a token, if the function that returns it fails. */
+  get problem(): string | undefined {
+    return this.tokens.problem
+  }
+
   /** A transport whose live queries and watches carry the token. */
   around(transport: Transport): Transport {
     const connect: Transport["connect"] = (listener, clusterId) => {
