@@ -4,10 +4,11 @@ import * as Address from "../../../src/model/Address.ts"
 import * as Ballot from "../../../src/model/Ballot.ts"
 import { NodeId } from "../../../src/model/NodeId.ts"
 import * as Slot from "../../../src/model/Slot.ts"
+import type { TraceEvent } from "../../../src/model/Trace.ts"
 import { Decided, Leading, Snapshotted } from "../../../src/protocols/log/events.ts"
 import { Handover, Heartbeat } from "../../../src/protocols/log/messages.ts"
 import { multiPaxos } from "../../../src/protocols/multipaxos/layer.ts"
-import { Accepted, type Internal, Promise } from "../../../src/protocols/multipaxos/messages.ts"
+import { Accept, Accepted, type Internal, Nack, Promise } from "../../../src/protocols/multipaxos/messages.ts"
 import { logSituations as situations } from "../../../src/testing/campaign/claims.ts"
 import { LogChecker } from "../../../src/testing/campaign/log/Checker.ts"
 import { Situations } from "../../../src/testing/campaign/Situations.ts"
@@ -105,5 +106,60 @@ describe("The checker of Multi-Paxos: a snapshot that a replica has reported", (
     const { violations, checker } = told()
     checker.loaded(a, contents, false)
     expect(violations).toEqual([])
+  })
+})
+
+describe("The checker of Multi-Paxos: a relay", () => {
+  const c = NodeId.make("c")
+  const says = (from: NodeId, to: NodeId, message: object): ReadonlyArray<TraceEvent> =>
+    (["Sent", "Received"] as const).map((_tag) => ({
+      _tag,
+      from: Address.make(from, "Replica"),
+      to: Address.make(to, "Replica"),
+      message,
+    }))
+  const emits = (event: object): TraceEvent => ({ _tag: "Emitted", self: Address.make(a, "Replica"), event })
+  const violationsAfter = (...events: ReadonlyArray<TraceEvent | ReadonlyArray<TraceEvent>>) => {
+    const { checker, violations } = watching(3)
+    for (const event of events.flat()) checker.observe(event)
+    return violations
+  }
+  const promise = (ballot: Ballot.Ballot) => Promise({ ballot, first: chosen, entries: [], hasMore: false })
+  const accepted = () => Accepted({ ballot: first, slot: chosen })
+  const promisesLater = says(b, a, promise(later))
+  const goesBack = [expect.stringMatching(/^b promised 2\.a, but then sent/)]
+
+  it("may pass on an Accept below its promise, but may not accept it", () => {
+    const passesOn = says(b, c, Accept({ ballot: first, slot: chosen, commands: [], chosen }))
+    expect(violationsAfter(promisesLater, passesOn)).toEqual([])
+    expect(violationsAfter(promisesLater, passesOn, says(b, a, accepted()))).toEqual(goesBack)
+  })
+
+  it("may pass on an answer that it got in an envelope, but may not give the same answer itself", () => {
+    const answer = accepted()
+    const gets = says(c, b, { _tag: "Answers", answers: [{ answer }] })
+    expect(violationsAfter(promisesLater, gets, says(b, a, answer))).toEqual([])
+    expect(violationsAfter(promisesLater, gets, says(b, a, accepted()))).toEqual(goesBack)
+  })
+
+  it("does not promise the ballot of a refusal that it passes on", () => {
+    const nack = Nack({ promised: later })
+    expect(violationsAfter(says(c, b, nack), says(b, a, nack), says(b, a, accepted()))).toEqual([])
+  })
+
+  it("may carry acceptances to the leader, but only those that were given", () => {
+    const [leads, decides] = [emits(Leading({ ballot: first })), emits(Decided({ slot: chosen, commands: [] }))]
+    const [ofB, ofC, carries] = [says(b, b, accepted()), says(c, b, accepted()), says(b, a, { _tag: "Answers" })]
+    const tooFew = (count: number) => [`a takes slot 0 as chosen with ${count} of 3 acceptances`]
+    expect(violationsAfter(leads, ofB, ofC, carries, decides)).toEqual([])
+    expect(violationsAfter(leads, ofB, carries, decides)).toEqual(tooFew(2))
+    expect(violationsAfter(leads, ofB, ofC, decides)).toEqual(tooFew(1))
+  })
+
+  it("may carry votes to a candidate, but only those that were given", () => {
+    const [ofB, ofC] = [says(b, a, promise(first)), says(c, b, promise(first))]
+    const leads = [...says(b, a, { _tag: "Answers" }), emits(Leading({ ballot: first }))]
+    expect(violationsAfter(ofB, ofC, leads)).toEqual([])
+    expect(violationsAfter(ofB, leads)).toEqual(["a leads in 1.a with the votes of 2 nodes, but needs 3"])
   })
 })

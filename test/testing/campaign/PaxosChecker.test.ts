@@ -59,3 +59,13 @@ it("The checker of Paxos: an acceptor may not accept a lower ballot after a prom
   says(acceptor, { _tag: "Accepted", proposal: first })
   expect(violations).toEqual(["Acceptor/i@a accepts 1.b after 2.b"])
 })
+
+it("The checker of Paxos: a proposer may pass on a Prepare, but may not make one with another node's ballot", () => {
+  const { checker, proposer, says, violations } = watching()
+  const prepare = { _tag: "Prepare", ballot: { round: 1, node: a } }
+  checker.observe({ _tag: "Received", from: { ...proposer, node: a }, to: proposer, message: prepare })
+  says(proposer, prepare)
+  expect(violations).toEqual([])
+  says(proposer, { _tag: "Prepare", ballot: { round: 2, node: a } })
+  expect(violations).toEqual([expect.stringContaining("prepares 2.a")])
+})

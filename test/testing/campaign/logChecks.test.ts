@@ -82,6 +82,11 @@ describe("The vote of a replica", () => {
     expect(violationsOf([...votes(a, 1), leads(c, 1)])).toEqual(["c votes for both a and c in round 1"])
   })
 
+  it("is not spent by passing on the vote of another", () => {
+    const vote = Vote({ term: 1, nonce: 0 })
+    expect(violationsOf([...votes(a, 1), ...says(a, c, vote), ...says(c, b, vote)])).toEqual([])
+  })
+
   it("comes back only when all others have answered", () => {
     const answeredBy = (...nodes: ReadonlyArray<NodeId>) => [
       emits(c, VoteLost({})),

@@ -28,6 +28,7 @@ import type { Role } from "../../../role/Role.ts"
 import { runStep } from "../../../role/runStep.ts"
 import type { Output } from "../../../role/Step.ts"
 import type { Contents } from "../../../storage/Storage.ts"
+import { Relays } from "../Relays.ts"
 import type { Stage } from "../Subject.ts"
 import { names, valueIn, variantsOf, type Watcher } from "../watchedCluster.ts"
 
@@ -72,6 +73,7 @@ export class PaxosChecker implements Watcher {
   readonly #phase2: number
   readonly #instances = new Map<string, Instance>()
   readonly #life = new Map<NodeId, number>()
+  readonly #relays = new Relays(() => true)
 
   constructor(stage: Stage, phase2: number) {
     this.#stage = stage
@@ -84,7 +86,10 @@ export class PaxosChecker implements Watcher {
         return this.#lives(event.node)
       case "Restarted":
         return this.#lives(event.self.node)
+      case "Received":
+        return this.#relays.received(event.from.node, event.to.node, event.message)
       case "Sent":
+        if (this.#relays.passesOn(event.from.node, event.message)) return
         // Acceptors and proposers send only these messages.
         if (event.from.role === "Acceptor") this.#answers(event.from, event.message as Promise | Nack | Accepted)
         if (event.from.role === "Proposer") this.#asks(event.from, event.message as Prepare | Accept | Learn)

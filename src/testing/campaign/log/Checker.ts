@@ -25,7 +25,7 @@ import type { Contents } from "../../../storage/Storage.ts"
 import { plantedFailure } from "../../simulation/FaultyRows.ts"
 import type { Stage } from "../Subject.ts"
 import { isEmpty, unplannedCrash, valueIn } from "../watchedCluster.ts"
-import { type KnownMessage, ofStored, ReplicaWatcher, votes } from "./replicaChecks.ts"
+import { type KnownMessage, ofLeaders, ofStored, ReplicaWatcher, votes } from "./replicaChecks.ts"
 
 type Parts = ReadonlyArray<string>
 
@@ -63,23 +63,25 @@ class Commitments {
   leads: Ballot.Ballot | undefined
   /** The last ballot that it handed over. */
   handedOver = Ballot.zero
-  /** The other nodes whose votes it has received, by ballot. */
-  readonly voters = new Map<string, Set<NodeId>>()
-  /** The other nodes whose acceptances it has received, by ballot and slot. */
-  readonly acceptors = new Map<string, Set<NodeId>>()
+  /** The other nodes whose votes and acceptances it has received. */
+  readonly answers: Answers = new Map()
+  /** Whether it has received a message that the checks do not know. That may carry the answers of others. */
+  hearsOfOthers = false
 }
 
-/**
- * The messages that only a leader sends. It must not send them after a handover, when its peers no longer rely on it.
- */
-const ofLeaders: ReadonlySet<KnownMessage["_tag"]> = new Set([
-  "Accept",
-  "Append",
-  "Heartbeat",
-  "Confirm",
-  "Learn",
-  "Part",
-])
+/** What a vote or an acceptance is for: a ballot, or a ballot and a slot. */
+const questionOf = (ballot: Ballot.Ballot, slot?: number): string =>
+  slot === undefined ? Ballot.format(ballot) : `${Ballot.format(ballot)} ${slot}`
+
+/** Nodes, by the question that they have answered. */
+type Answers = Map<string, Set<NodeId>>
+
+/** Notes a node's message if it is a vote or an acceptance. */
+const noteAnswer = (answers: Answers, node: NodeId, ballot: Ballot.Ballot, message: KnownMessage): void => {
+  if (!votes.has(message._tag) && message._tag !== "Accepted") return
+  const question = questionOf(ballot, message._tag === "Accepted" ? message.slot : undefined)
+  valueIn(answers, question, () => new Set<NodeId>()).add(node)
+}
 
 const decodeImage = Schema.decodeUnknownSync(Image.Image)
 const decodeEntry = Schema.decodeUnknownSync(Entry)
@@ -101,6 +103,8 @@ export class LogChecker extends ReplicaWatcher {
   readonly #snapshots = new Map<number, { readonly node: NodeId; readonly parts: ReadonlyArray<string> }>()
   /** The ballot in which each slot was last proposed. */
   readonly #proposed = new Map<number, Ballot.Ballot>()
+  /** The votes and acceptances that were sent, to any node. */
+  readonly #answers: Answers = new Map()
 
   readonly #quorums: Quorum.Quorums
 
@@ -175,22 +179,38 @@ export class LogChecker extends ReplicaWatcher {
       if (!Ballot.equals(ballot, commitments.handedOver)) this.stage.situations.reached("a leader that hands over")
       commitments.handedOver = ballot
     } else if (ofLeaders.has(message._tag) && Ballot.equals(ballot, commitments.handedOver)) {
+      // Its peers no longer rely on it.
       this.#violated(`${node} handed over ${Ballot.format(ballot)}, but then sent ${JSON.stringify(message)}`)
     }
-    if (message._tag === "Accept") this.#proposes(message.slot, ballot)
-    if (message._tag === "Append") {
-      for (const offset of message.entries.keys()) this.#proposes(message.first + offset, ballot)
-    }
+    noteAnswer(this.#answers, node, ballot, message)
+    this.#noteProposals(message)
+  }
+
+  protected override passedOn(message: KnownMessage): void {
+    this.#noteProposals(message)
   }
 
   protected override received(from: NodeId, node: NodeId, message: KnownMessage): void {
     const ballot = this.ballotOf(message)
-    if (ballot === undefined || from === node) return
-    const { acceptors, voters } = this.#commitmentsOf(node)
-    const add = (all: Map<string, Set<NodeId>>, key: string) =>
-      all.set(key, (all.get(key) ?? new Set<NodeId>()).add(from))
-    if (votes.has(message._tag)) add(voters, Ballot.format(ballot))
-    if (message._tag === "Accepted") add(acceptors, `${Ballot.format(ballot)} ${message.slot}`)
+    if (ballot !== undefined && from !== node) noteAnswer(this.#commitmentsOf(node).answers, from, ballot, message)
+  }
+
+  protected override receivedUnknown(node: NodeId): void {
+    this.#commitmentsOf(node).hearsOfOthers = true
+  }
+
+  /** How many nodes may have answered a question of this node, as far as it can know. It counts itself. */
+  #answersAt(node: NodeId, question: string): number {
+    const { answers, hearsOfOthers } = this.#commitmentsOf(node)
+    const all = new Set(answers.get(question)).add(node)
+    return hearsOfOthers ? all.union(new Set(this.#answers.get(question))).size : all.size
+  }
+
+  #noteProposals(message: KnownMessage): void {
+    if (message._tag === "Accept") this.#proposes(message.slot, this.rank(message.ballot))
+    if (message._tag === "Append") {
+      for (const offset of message.entries.keys()) this.#proposes(message.first + offset, this.rank(message.ballot))
+    }
   }
 
   #proposes(slot: number, ballot: Ballot.Ballot): void {
@@ -260,9 +280,9 @@ export class LogChecker extends ReplicaWatcher {
     if (leader !== node) this.#violated(`both ${leader} and ${node} lead in ${ballot}`)
     // A protocol that votes by other messages is not judged here.
     const { phase1 } = this.#quorums
-    const voters = this.#commitmentsOf(node).voters.get(ballot)
-    if (voters !== undefined && voters.size + 1 < phase1) {
-      this.#violated(`${node} leads in ${ballot} with the votes of ${voters.size + 1} nodes, but needs ${phase1}`)
+    const count = this.#answersAt(node, questionOf(this.rank(led)))
+    if (count > 1 && count < phase1) {
+      this.#violated(`${node} leads in ${ballot} with the votes of ${count} nodes, but needs ${phase1}`)
     }
   }
 
@@ -271,7 +291,7 @@ export class LogChecker extends ReplicaWatcher {
     if (slot !== commitments.nextSlot) this.#violated(`${node} decides slot ${slot} instead of ${commitments.nextSlot}`)
     commitments.nextSlot = slot + 1
     if (commitments.leads !== undefined && this.vocabulary.tags.has("Accepted")) {
-      const count = 1 + (commitments.acceptors.get(`${Ballot.format(commitments.leads)} ${slot}`)?.size ?? 0)
+      const count = this.#answersAt(node, questionOf(commitments.leads, slot))
       const { phase2 } = this.#quorums
       if (count < phase2) this.#violated(`${node} takes slot ${slot} as chosen with ${count} of ${phase2} acceptances`)
     }

@@ -68,9 +68,11 @@ export class Statements implements Watcher {
 
   #sent(node: NodeId, message: unknown): void {
     if (is(M.PrePrepare, message) || is(M.Prepare, message) || is(M.Commit, message)) {
-      this.#signs(node, message.vote.statement)
-    } else if (is(M.ViewChange, message)) this.#left.set(node, message.change.statement.view)
-    else if (is(M.NewView, message)) this.#begins(message)
+      // A replica may pass on what another has signed.
+      if (message.vote.signer === node) this.#signs(node, message.vote.statement)
+    } else if (is(M.ViewChange, message)) {
+      if (message.change.signer === node) this.#left.set(node, message.change.statement.view)
+    } else if (is(M.NewView, message)) this.#begins(message)
     else if (is(M.Status, message)) {
       const { snapshot, stable } = this.#ends
       if (message.stable > stable) this.#reached("a stable checkpoint")

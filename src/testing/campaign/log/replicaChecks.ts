@@ -27,6 +27,7 @@ import { viewstamped } from "../../../protocols/viewstamped/layer.ts"
 import type { Internal as OfViewstamped } from "../../../protocols/viewstamped/viewChange.ts"
 import type { Role } from "../../../role/Role.ts"
 import type { Contents } from "../../../storage/Storage.ts"
+import { Relays } from "../Relays.ts"
 import type { Stage } from "../Subject.ts"
 import { isEmpty, valueIn, variantsOf, type Watcher } from "../watchedCluster.ts"
 import type { LogConfig } from "./config.ts"
@@ -89,6 +90,22 @@ export const quorumsOf = ({ engineOf }: LogProtocol, given: Quorums): Quorums =>
 /** The messages by which a node supports a candidate. */
 export const votes: ReadonlySet<KnownMessage["_tag"]> = new Set(["Promise", "Vote", "DoViewChange"])
 
+/** The messages that only a leader sends. */
+export const ofLeaders: ReadonlySet<KnownMessage["_tag"]> = new Set([
+  "Accept",
+  "Append",
+  "Heartbeat",
+  "Confirm",
+  "Learn",
+  "Part",
+])
+
+/** The node whose word a message is, if the message names it. */
+const authorOf = (message: KnownMessage): NodeId | undefined =>
+  "ballot" in message && (ofLeaders.has(message._tag) || message._tag === "Prepare" || message._tag === "Handover")
+    ? message.ballot.node
+    : undefined
+
 /** The leadership of a round that has one leader. */
 const ofRound = (round: number): Ballot.Ballot => ({ ...Ballot.zero, round })
 
@@ -105,23 +122,31 @@ export abstract class ReplicaWatcher implements Watcher {
   /** The name of the role. A node may have other roles, such as a failure detector. */
   protected readonly replica: string
   protected readonly vocabulary: Vocabulary
+  readonly #relays: Relays
   #hasReported = false
 
   constructor(stage: Stage, protocol: LogProtocol) {
     this.stage = stage
     this.protocol = protocol
     this.vocabulary = vocabularyOf(protocol)
+    this.#relays = new Relays(this.vocabulary.isKnown)
     this.replica = allPropose(protocol) ? roleOf(protocol).name : protocol.latest.slice(0, protocol.latest.indexOf("."))
   }
 
-  /** A replica sends a message to another. */
+  /** A replica sends another a message of its own. */
   protected sent(_from: NodeId, _to: NodeId, _message: KnownMessage): void {}
+
+  /** A replica passes on the message of another. */
+  protected passedOn(_message: KnownMessage): void {}
 
   /** A client asks a replica, or a replica answers a client. */
   protected served(_from: NodeId, _to: NodeId, _message: KnownMessage): void {}
 
   /** A replica receives a message from another. */
   protected received(_from: NodeId, _to: NodeId, _message: KnownMessage): void {}
+
+  /** A replica receives a message that its protocol adds to the known ones. */
+  protected receivedUnknown(_to: NodeId): void {}
 
   protected emitted(_node: NodeId, _event: Event): void {}
 
@@ -130,22 +155,20 @@ export abstract class ReplicaWatcher implements Watcher {
 
   loaded(_node: NodeId, _found: Contents, _isFirst: boolean): void {}
 
-  // The role of a replica has only these events and states. Messages of a protocol's own are left out.
+  // The role of a replica has only these events and states.
   observe(event: TraceEvent): void {
     const { replica } = this
     switch (event._tag) {
       case "Sent": {
         const { from, message, to } = event
         if (!this.vocabulary.isKnown(message)) return
-        if (from.role === replica && to.role === replica) this.sent(from.node, to.node, message)
+        if (from.role === replica && to.role === replica) this.#sent(from.node, to.node, message)
         else if (from.role === replica || to.role === replica) this.served(from.node, to.node, message)
         return
       }
       case "Received": {
         const { from, message, to } = event
-        if (from.role === replica && to.role === replica && this.vocabulary.isKnown(message)) {
-          this.received(from.node, to.node, message)
-        }
+        if (from.role === replica && to.role === replica) this.#received(from.node, to.node, message)
         return
       }
       case "Emitted":
@@ -154,6 +177,20 @@ export abstract class ReplicaWatcher implements Watcher {
       case "Changed":
         if (event.self.role === replica) this.changed(event.self.node, event.state as Replaceable)
     }
+  }
+
+  #sent(from: NodeId, to: NodeId, message: KnownMessage): void {
+    // A relay may have rebuilt the message from the fields of an envelope.
+    const isOfAnother = (authorOf(message) ?? from) !== from
+    if (isOfAnother || this.#relays.passesOn(from, message)) this.passedOn(message)
+    else this.sent(from, to, message)
+  }
+
+  #received(from: NodeId, to: NodeId, message: unknown): void {
+    if (this.vocabulary.tags.size === 0) return
+    this.#relays.received(from, to, message)
+    if (this.vocabulary.isKnown(message)) this.received(from, to, message)
+    else this.receivedUnknown(to)
   }
 
   /** A leadership without the name of its leader, unless leaders of the same round differ by their names. */
@@ -485,8 +522,10 @@ export class Votes extends ReplicaWatcher {
     }
     voter.supported = ballot
     if (!votes.has(message._tag)) return
-    this.#elects(from, to, ballot)
-    voter.voted = { ballot, node: to }
+    // A promise may go to a relay.
+    const candidate = message._tag === "Promise" ? message.ballot.node : to
+    this.#elects(from, candidate, ballot)
+    voter.voted = { ballot, node: candidate }
   }
 
   protected override emitted(node: NodeId, event: Event): void {

@@ -50,7 +50,7 @@ const ofViews = new Set<unknown>(between.map(({ tag }) => tag))
 
 /** An event as it would be without views; `undefined` for a message of the views themselves. */
 const withoutViews = (event: TraceEvent): TraceEvent | undefined => {
-  if (event._tag !== "Sent") return event
+  if (event._tag !== "Sent" && event._tag !== "Received") return event
   const { message } = event
   if (Predicate.hasProperty(message, "_tag") && ofViews.has(message._tag)) return undefined
   if (!Predicate.hasProperty(message, "inView") || !Predicate.hasProperty(message, "message")) return event

@@ -57,7 +57,7 @@ export const checkApprovals: (site: Site, node: NodeId, stage: Stage) => Effect.
       if (traced._tag !== "Sent" || traced.from.node !== node) return
       const { message } = traced
       if (is(Checked, message) && message.refusal === null) approves(message)
-      if (is(Prepare, message) && waiting.delete(keyOf(message.vote.statement))) {
+      if (is(Prepare, message) && message.vote.signer === node && waiting.delete(keyOf(message.vote.statement))) {
         stage.violated(`${node} votes for a batch for slot ${message.vote.statement.slot} that it has not approved`)
       }
     })
