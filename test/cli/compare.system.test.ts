@@ -41,6 +41,8 @@ it.effect("shows the program's own protocols beside Paxos and Multi-Paxos, and w
     expect(out).toMatch(/^\| regions +\| proposing in \| paxos \(ms\) \| multi-paxos \(ms\) \| mine \(ms\) \|$/m)
     expect(out).toMatch(/^\| 3 regions \| mumbai +\| +241\.0 \| +280\.0 \| +280\.0 \|$/m)
     expect(page).toContain("<svg")
+    expect(out).toMatch(/^\| protocol +\| proposing at +\| round trips \| messages \| syncs \|$/m)
+    for (const shown of [out, page]) expect(shown).not.toMatch(/live\s+(nodes|\(ms)/)
   }))
 
 it.effect("runs in the regions that --pick names", () =>

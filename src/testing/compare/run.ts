@@ -75,9 +75,21 @@ const reportOf = (
   suites: [{ _tag: "Completed", ...suiteOf(isUnderLoad), description, elapsedMs, report: { safety, sections, notes } }],
 })
 
+/** Leaves out the columns without any figure. The JSON keeps them, so that its rows always have one shape. */
+const withoutEmptyColumns = (section: Section): Section => {
+  const { columns, rows } = section.table
+  const isFilled = (_: unknown, index: number) => rows.some((row) => row[index] !== null)
+  return { ...section, table: { columns: columns.filter(isFilled), rows: rows.map((row) => row.filter(isFilled)) } }
+}
+
+const forReaders = (comparison: Comparison): Comparison => ({
+  ...comparison,
+  sections: comparison.sections.map(withoutEmptyColumns),
+})
+
 /** The tables, as Markdown that reads well in a terminal. */
 export const text = (comparison: Comparison): string => {
-  const report = reportOf(comparison)
+  const report = reportOf(forReaders(comparison))
   return paragraphs(headText(report), ...report.suites.map(suiteText))
 }
 
@@ -85,7 +97,7 @@ export const text = (comparison: Comparison): string => {
 export const page = (comparison: Comparison): string =>
   html(
     reportOf(
-      { ...comparison, notes: [] },
+      { ...forReaders(comparison), notes: [] },
       [`${suiteOf(comparison.isUnderLoad).description}.`, ...comparison.notes].join(" "),
     ),
   )

@@ -16,7 +16,11 @@ export interface Counted extends Proposer, Work {
   readonly roundTrips: number
 }
 
-/** Shows the counts beside the latencies of live nodes. */
+const ofLiveNodes =
+  "Milliseconds are the median of live nodes on this machine, with WebSockets and real disks. They share " +
+  "one process, so their disks sync one after another."
+
+/** Shows the counts, beside the latencies of live nodes if any ran. */
 export const summarySection = (
   nodes: number,
   counted: ReadonlyArray<Counted>,
@@ -25,9 +29,9 @@ export const summarySection = (
   title: "Round trips and milliseconds",
   measured:
     `The cost of a commit among ${nodes} nodes, with one command at a time. Round trips are counted in a simulation, ` +
-    "where only messages take time. A round trip is two message delays. Milliseconds are the median of live nodes on " +
-    "this machine, with WebSockets and real disks. They share one process, so their disks sync one after another. " +
-    "Both run from the proposal until the proposer knows that its command is chosen. Messages and syncs are those of " +
+    "where only messages take time. A round trip is two message delays. " +
+    (live.length === 0 ? "Milliseconds were not measured. A commit runs" : `${ofLiveNodes} Both run`) +
+    " from the proposal until the proposer knows that its command is chosen. Messages and syncs are those of " +
     "all nodes together, without heartbeats, and include the work after the proposer has its answer.",
   table: {
     columns: [

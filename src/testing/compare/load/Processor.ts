@@ -28,6 +28,7 @@ interface Frame {
 export interface Usage {
   readonly busyMs: number
   readonly frames: number
+  readonly bytes: number
 }
 
 /** Works on one frame at a time, in their order of arrival. */
@@ -39,6 +40,7 @@ export class Processor {
   private busyMs = 0
   private busyUntilMs = 0
   private frames = 0
+  private bytes = 0
   private isUp = true
 
   constructor(costs: Costs, timers: Timers, clock: Clock.Clock) {
@@ -48,7 +50,8 @@ export class Processor {
   }
 
   get usage(): Usage {
-    return { busyMs: this.busyMs - Math.max(0, this.busyUntilMs - monotonicMs(this.clock)), frames: this.frames }
+    const busyMs = this.busyMs - Math.max(0, this.busyUntilMs - monotonicMs(this.clock))
+    return { busyMs, frames: this.frames, bytes: this.bytes }
   }
 
   add(frame: Frame, done: () => void): void {
@@ -65,6 +68,7 @@ export class Processor {
     const ms = this.costs.messageMicros / 1e3 + frame.bytes * this.costs.byteNanos / 1e6
     frame.isOpen = false
     this.frames++
+    this.bytes += frame.bytes
     this.busyMs += ms
     this.busyUntilMs = monotonicMs(this.clock) + ms
     this.timers.after(ms, () => {

@@ -91,8 +91,8 @@ export interface Steady {
   readonly commands: ReadonlyArray<Command>
   /** The commands per second that were executed meanwhile. */
   readonly throughput: number
-  /** By place: the share of that time in which the node worked, and the messages that it sent and received per second. */
-  readonly nodes: ReadonlyArray<{ readonly busy: number; readonly messageRate: number }>
+  /** By place: the share of that time in which the node worked, and the messages and bytes that it sent and received per second. */
+  readonly nodes: ReadonlyArray<{ readonly busy: number; readonly messageRate: number; readonly byteRate: number }>
 }
 
 /** How long a rate is measured. */
@@ -135,6 +135,7 @@ export const steady: (deployment: Deployment, settings: Settings, rate: number) 
         nodes: Array.zipWith(before, after, (first, last) => ({
           busy: (last.busyMs - first.busyMs) / ms,
           messageRate: 1e3 * (last.frames - first.frames) / ms,
+          byteRate: 1e3 * (last.bytes - first.bytes) / ms,
         })),
       }
     },

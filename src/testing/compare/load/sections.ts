@@ -133,7 +133,8 @@ const saturationOf = ({ protocol: { name }, runs }: Loaded): string => {
 const busiestSection = ({ leader, topology }: Setup, all: ReadonlyArray<Loaded>): Section => ({
   title: "The busiest node",
   measured: "The share of the time in which a node sent or received, in the runs above. Messages are those of the " +
-    "busiest node, in both directions and with heartbeats, per executed command. A batch counts as one.",
+    "busiest node, in both directions and with heartbeats, per executed command. A batch counts as one. The leader's " +
+    "messages, and the bytes of their JSON, are counted in the same way.",
   table: {
     columns: [
       { title: "protocol" },
@@ -142,6 +143,8 @@ const busiestSection = ({ leader, topology }: Setup, all: ReadonlyArray<Loaded>)
       { title: "busy", unit: "%", digits: 0 },
       { title: "least busy node", unit: "%", digits: 0 },
       { title: "messages per command", digits: 1 },
+      { title: "leader's messages", digits: 1 },
+      { title: "leader's bytes", digits: 0 },
     ],
     rows: all.flatMap(({ protocol, runs }) =>
       runs.map(({ nodes, rate, throughput }) => {
@@ -149,8 +152,10 @@ const busiestSection = ({ leader, topology }: Setup, all: ReadonlyArray<Loaded>)
         const [most, least] = [at(ranked, 0), at(ranked, ranked.length - 1)]
         const place = nodes.indexOf(most)
         const node = at(topology.regions, place) + (hasLeader(protocol) && place === leader ? " (leader)" : "")
-        const messages = throughput === 0 ? null : most.messageRate / throughput
-        return [protocol.name, rate, node, 100 * most.busy, 100 * least.busy, messages]
+        const perCommand = (rate: number): Cell => throughput === 0 ? null : rate / throughput
+        const { byteRate, messageRate } = at(nodes, leader)
+        const ofLeader = hasLeader(protocol) ? [messageRate, byteRate].map(perCommand) : [null, null]
+        return [protocol.name, rate, node, 100 * most.busy, 100 * least.busy, perCommand(most.messageRate), ...ofLeader]
       })
     ),
   },
