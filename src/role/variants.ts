@@ -5,9 +5,11 @@
  */
 import { Predicate, Record, Schema } from "effect"
 import { memoize } from "effect/Function"
+import type { Address } from "../model/Address.ts"
 import * as Message from "./Message.ts"
 import * as Mistakes from "./mistakes.ts"
 import { type Fields, ignore, type Role, type StateOf } from "./Role.ts"
+import { nested, release } from "./runStep.ts"
 import type { AnyProgram, StepContext } from "./Step.ts"
 
 /** The options of every `variant` besides its name and its claims. */
@@ -72,8 +74,11 @@ export const changeRules = <Rules extends object>(
 
 /** What a handler of a variant gets besides the state, the message and the context. */
 export interface Replaced<State, M, P, Rules> {
-  /** The handler that it replaces, in the mode of the given state. */
-  readonly original: (state: State, message: M) => P
+  /**
+   * Handles a message as the original protocol does, in the mode of the given state. With `from`, the message counts as
+   * coming from that address, and replies go there.
+   */
+  readonly original: (state: State, message: M, from?: Address) => P
   /** The rules of the variant. */
   readonly rules: Rules
 }
@@ -84,7 +89,7 @@ export type Overrides<State, Receives extends Message.Any, P, Rules> = {
     state: State,
     message: M,
     context: StepContext,
-    replaced: Replaced<State, M, P, Rules>,
+    replaced: Replaced<State, Receives, P, Rules>,
   ) => P
 }
 
@@ -104,6 +109,18 @@ export interface ReplacedTimer<State, P, Rules> extends Pick<Replaced<State, nev
 /** Handlers that replace those of a role's timers in every mode. `P` is the type of the role's programs. */
 export type TimerOverrides<State, Timer extends string, P, Rules> = {
   readonly [Name in Timer]?: (state: State, context: StepContext, replaced: ReplacedTimer<State, P, Rules>) => P
+}
+
+/** Runs the role's handler for a message as if another sender had sent it. */
+function* handleFrom<State extends object>(
+  role: Role<State>,
+  state: State,
+  message: Message.Any,
+  context: StepContext,
+): AnyProgram<State> {
+  const outcome = yield* nested(role, state, { _tag: "Message", message }, context)
+  yield* release(outcome.outputs)
+  return outcome.state
 }
 
 /** The role with these handlers. A node checks it, even if it does not check the original. Throws if one could never run. */
@@ -131,8 +148,10 @@ const override = <State extends object, Receives extends Message.Any, Rules>(
       const { message } = stimulus
       const handler = handlers[message._tag]
       if (handler === undefined) return role.handle(state, stimulus, context)
-      const original = (state: State, message: Receives): AnyProgram<State> =>
-        role.handle(state, { _tag: "Message", message }, context) ?? ignore(state)
+      const original = (state: State, message: Receives, from?: Address): AnyProgram<State> =>
+        from === undefined
+          ? role.handle(state, { _tag: "Message", message }, context) ?? ignore(state)
+          : handleFrom(role, state, message, { self: context.self, members: context.members, from })
       return handler(state, message, context, { original, rules }) ?? Mistakes.failWithoutProgram()
     },
   }

@@ -4,9 +4,11 @@
  * @module
  */
 import { Struct } from "effect"
+import type { AddedFields, AddedMessages, Explained } from "../../role/explained.ts"
 import type * as Message from "../../role/Message.ts"
 import { knownOptions, throwFirst, unknownOptions } from "../../role/mistakes.ts"
 import type { Fields, Role } from "../../role/Role.ts"
+import type { Keeping, Written } from "../../role/rules.ts"
 import type { Additions, Extended, NoAdditions, Overrides, RuleChange, TimerOverrides } from "../../role/variants.ts"
 import { changeRole, changeRules, differences } from "../../role/variants.ts"
 import { type LogClaims, namesOfLog } from "../Claims.ts"
@@ -15,6 +17,7 @@ import type { Replaceable } from "./Engine.ts"
 import * as LogProtocol from "./LogProtocol.ts"
 import type { Kinds } from "./ordered/Definition.ts"
 import type { ReplicaOptions } from "./settings.ts"
+import type { LogState } from "./state.ts"
 
 /** How a variant differs from its original. It keeps every claim that it does not state. `Timer` are the paper's own timers. */
 export interface Changes<State, Receives extends Message.Any, Rules, Timer extends string = never>
@@ -29,6 +32,22 @@ export interface Changes<State, Receives extends Message.Any, Rules, Timer exten
     & TimerOverrides<State, Timer, Handling<State, Receives, Timer>, Rules>
 }
 
+/** A variant always gets the rule `spread` of its original, even where the type of the rules lets a literal leave it out. */
+type Complete<Rules> = Rules & Required<Pick<Rules, keyof Rules & "spread">>
+
+/** The changes of a variant that adds the fields `F` and the messages `Own`. */
+interface ChangesWith<
+  State,
+  Receives extends Message.Any,
+  Rules,
+  Timer extends string,
+  F extends Fields,
+  Own extends Message.Any,
+> extends Omit<Changes<Extended<State, F>, Receives | Own, Keeping<Complete<Rules>, LogState, F>, Timer>, "rules"> {
+  /** Takes the rules of the original, and returns those that differ. They may use the added fields and messages. */
+  readonly rules?: (original: Complete<Rules>) => Written<Complete<Rules>, LogState, F, Own>
+}
+
 /** A protocol with the types of its state, its messages and its rules. */
 export interface Changeable<State extends object, Receives extends Message.Any, Rules, Timer extends string = never>
   extends LogProtocol.LogProtocol {
@@ -38,12 +57,32 @@ export interface Changeable<State extends object, Receives extends Message.Any, 
   /** Another protocol, with these changes. One node can run both. */
   readonly variant: {
     <F extends Fields = Record<never, never>, const Messages extends Kinds = readonly []>(
+      changes: Additions<F, Messages> & NoInfer<ChangesWith<State, Receives, Rules, Timer, F, Message.Of<Messages>>>,
+    ): NoInfer<Changeable<Extended<State, F>, Receives | Message.Of<Messages>, Rules, Timer>>
+    // These two serve programs in which the rules are a type parameter.
+    <F extends Fields = Record<never, never>, const Messages extends Kinds = readonly []>(
       changes:
         & Additions<F, Messages>
         & NoInfer<Changes<Extended<State, F>, Receives | Message.Of<Messages>, Rules, Timer>>,
     ): NoInfer<Changeable<Extended<State, F>, Receives | Message.Of<Messages>, Rules, Timer>>
-    // `Parameters` and `ReturnType` see only the last signature.
     (changes: NoAdditions & Changes<State, Receives, Rules, Timer>): Changeable<State, Receives, Rules, Timer>
+    // This one explains a mistake.
+    <
+      F extends Fields,
+      const Messages extends Kinds,
+      GivenRules extends object,
+      On extends object,
+      OnTimer extends object,
+    >(
+      changes:
+        & Additions<F, Messages>
+        & Explained<
+          GivenRules,
+          On,
+          OnTimer,
+          ChangesWith<State, Receives, Rules, Timer, AddedFields<F>, AddedMessages<Messages>>
+        >,
+    ): Changeable<State, Receives, Rules, Timer>
   }
 }
 

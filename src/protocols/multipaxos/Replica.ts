@@ -48,6 +48,7 @@ export const rulesOf = (options: ReplicaOptions, final: () => MultiPaxosRules): 
   promises: isCurrent,
   accepts: isCurrent,
   prefers: isHigher,
+  spread: (state, accept, context) => Leader.sendToAll(state, accept, context, final()),
 })
 
 const received = [

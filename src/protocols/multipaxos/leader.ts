@@ -7,17 +7,7 @@ import { invariant, violated } from "../../internal/invariant.ts"
 import * as Ballot from "../../model/Ballot.ts"
 import * as Log from "../../model/Log.ts"
 import * as Slot from "../../model/Slot.ts"
-import {
-  become,
-  broadcastToPeers,
-  cancelTimer,
-  emit,
-  randomInt,
-  reply,
-  send,
-  type SendOptions,
-  setTimer,
-} from "../../role/Command.ts"
+import { become, broadcastToPeers, cancelTimer, emit, randomInt, reply, send, setTimer } from "../../role/Command.ts"
 import type { StepContext } from "../../role/Step.ts"
 import { entryAt } from "../log/Entry.ts"
 import { Leading } from "../log/events.ts"
@@ -96,14 +86,27 @@ export function* onNack(state: ReplicaState, nack: Nack, rules: MultiPaxosRules)
 // Phase 2, slot after slot.
 
 /**
+ * The usual rule `spread`. The members that made up the last quorum suffice for this slot too, so the Accept to the others need
+ * not hurry ("thrifty", Moraru et al., SOSP 2013). If one of the quorum fails, the others answer in its place as soon as the
+ * network has sent them what it held back.
+ *
  * An Accept may leave before the leader's own acceptance is synced. Acceptors are independent (PMS 2.2), and the leader's
  * acceptance counts only once a peer has answered, which the leader reads after the sync. But the promise of the ballot must
  * be on disk, or the leader could use the ballot again after a crash. It is on disk once a peer has answered the Prepare. A
  * leader that needs no peer's promise waits.
  */
-const acceptOptions = (context: StepContext, rules: MultiPaxosRules): SendOptions => ({
-  beforeSync: needsVotes(context, rules),
-})
+export function* sendToAll(
+  { mode }: InMode<Leader>,
+  accept: Accept,
+  context: StepContext,
+  rules: MultiPaxosRules,
+): Action<void> {
+  const unhurried = context.members.filter((member) => !mode.quorum.includes(member))
+  yield* broadcastToPeers(context.self.role, accept, { beforeSync: needsVotes(context, rules), unhurried })
+}
+
+const spread: typeof sendToAll = (state, accept, context, rules) =>
+  rules.spread?.(state, accept, context) ?? sendToAll(state, accept, context, rules)
 
 /**
  * Phase 1 is done. The leader proposes again what may have been chosen in earlier ballots, and fills the gaps between with
@@ -115,21 +118,24 @@ export function* lead(state: InMode<Candidate>, context: StepContext, rules: Mul
   yield* cancelTimer("Election")
   yield* setTimer("Heartbeat", rules.heartbeatMs)
   yield* emit(Leading({ ballot }))
-  let { log } = state
-  let inFlight = Log.empty<InFlight>(chosen)
+  const idle = Leader({
+    inFlight: Log.empty<InFlight>(chosen),
+    quorum: members,
+    overdue: chosen,
+    ...newLead(self.node),
+  })
+  let leading: InMode<Leader> = { ...state, mode: idle }
   for (let slot = chosen; slot < Log.endIndex(mode.reported); slot = Slot.advance(slot)) {
     const { commands } = entryAt(mode.reported, slot)
-    yield* broadcastToPeers(self.role, Accept({ ballot, slot, commands, chosen }), acceptOptions(context, rules))
-    log = put(log, slot, { ballot, commands })
-    inFlight = Log.append(inFlight, { accepted: [self.node], askers: [] })
+    yield* spread(leading, Accept({ ballot, slot, commands, chosen }), context, rules)
+    const inFlight = Log.append(leading.mode.inFlight, { accepted: [self.node], askers: [] })
+    leading = { ...leading, log: put(leading.log, slot, { ballot, commands }), mode: { ...leading.mode, inFlight } }
   }
   // An Accept announces the leader as well as a heartbeat does.
-  if (Log.isEmpty(inFlight) && Log.isEmpty(state.pending)) {
+  if (Log.isEmpty(leading.mode.inFlight) && Log.isEmpty(state.pending)) {
     yield* broadcastToPeers(self.role, Heartbeat({ ballot, chosen }))
   }
-  const leader = Leader({ inFlight, quorum: members, overdue: chosen, ...newLead(self.node) })
-  const leading = yield* become({ ...state, log }, leader)
-  return yield* decideAccepted({ ...leading, mode: leader }, context, rules)
+  return yield* decideAccepted(yield* become(leading, leading.mode), context, rules)
 }
 
 /** Puts waiting proposals into slots, as long as the window has room. */
@@ -145,13 +151,9 @@ export function* fillSlots(
   return leading
 }
 
-/**
- * Phase 2a: proposes the next slot, with as many waiting commands as it may hold. The members that made up the last quorum
- * suffice for this slot too, so the Accept to the others need not hurry ("thrifty", Moraru et al., SOSP 2013). If one of
- * the quorum fails, the others answer in its place as soon as the network has sent them what it held back.
- */
+/** Phase 2a: proposes the next slot, with as many waiting commands as it may hold. */
 function* fillSlot(state: InMode<Leader>, context: StepContext, rules: MultiPaxosRules): Action<InMode<Leader>> {
-  const { members, self } = context
+  const { self } = context
   const { chosen, log, mode, promised: ballot } = state
   const slot = Slot.advance(chosen, Log.length(mode.inFlight))
   invariant(
@@ -160,11 +162,7 @@ function* fillSlot(state: InMode<Leader>, context: StepContext, rules: MultiPaxo
   )
   const { pending, proposals } = nextBatch(state, rules)
   const commands = proposals.map(({ command }) => command)
-  const unhurried = members.filter((member) => !mode.quorum.includes(member))
-  yield* broadcastToPeers(self.role, Accept({ ballot, slot, commands, chosen }), {
-    ...acceptOptions(context, rules),
-    unhurried,
-  })
+  yield* spread(state, Accept({ ballot, slot, commands, chosen }), context, rules)
   const slotInFlight = { accepted: [self.node], askers: askersOf(proposals) }
   return {
     ...state,

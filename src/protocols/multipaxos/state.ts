@@ -11,11 +11,11 @@ import { NodeId } from "../../model/NodeId.ts"
 import type { Sets } from "../../model/Quorum.ts"
 import * as Slot from "../../model/Slot.ts"
 import * as Message from "../../role/Message.ts"
-import type { Program } from "../../role/Step.ts"
+import type { Program, StepContext } from "../../role/Step.ts"
 import type { Answer, Event, LogRules } from "../log/Action.ts"
 import { Entry, hasSameCommands } from "../log/Entry.ts"
 import { Asker, commonFields, Follower, leadFields, type LogState, PreCandidate } from "../log/state.ts"
-import type { Internal } from "./messages.ts"
+import type { Accept, Internal } from "./messages.ts"
 
 const Continued = Schema.Record(Schema.String, Slot.Slot)
 /** For each member whose report takes several messages: the slot from which it was asked for the rest. */
@@ -114,6 +114,8 @@ export interface MultiPaxosRules extends Omit<LogRules<ReplicaState, Internal>, 
   readonly accepts: (state: ReplicaState, ballot: Ballot.Ballot) => boolean
   /** Phase 2a: whether a new leader proposes a reported entry again, rather than the one that it has for that slot. */
   readonly prefers: (reported: Entry, held: Entry) => boolean
+  /** Phase 2a: sends a slot's first Accept on its way. Default: to all followers. */
+  readonly spread?: (state: InMode<Leader>, accept: Accept, context: StepContext) => Action<void>
 }
 
 // ---------------------------------------------------------------------------------------------------------------------

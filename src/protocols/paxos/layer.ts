@@ -5,9 +5,11 @@
  */
 import { Struct } from "effect"
 import type { Quorums } from "../../model/Quorum.ts"
+import type { AddedFields, AddedMessages, Explained } from "../../role/explained.ts"
 import type * as Message from "../../role/Message.ts"
 import { knownOptions, throwFirst, unknownNames, unknownOptions } from "../../role/mistakes.ts"
 import type { Fields } from "../../role/Role.ts"
+import type { Written } from "../../role/rules.ts"
 import type { Program } from "../../role/Step.ts"
 import type { Additions, Extended, NoAdditions, Overrides, RuleChange, TimerOverrides } from "../../role/variants.ts"
 import { changeRole, changeRules, differences } from "../../role/variants.ts"
@@ -15,7 +17,7 @@ import { type Claims, names } from "../Claims.ts"
 import * as ConsensusProtocol from "../consensus/ConsensusProtocol.ts"
 import type { Accept, Accepted, Ask, Decided, Learn, Nack, Prepare, Promise, Propose } from "./messages.ts"
 import * as Roles from "./roles.ts"
-import type { AcceptorState, LearnerState, PaxosRules, ProposerState } from "./roles.ts"
+import type { AcceptorState, LearnerState, PaxosRules, ProposerState, Replication } from "./roles.ts"
 
 export type { Options, Refused } from "../Roles.ts"
 
@@ -65,7 +67,7 @@ export interface Changes<A = AcceptorState, P = ProposerState, L = LearnerState,
   extends Partial<Claims> {
   readonly name: string
   /** Takes the rules of Paxos, and returns those that differ. */
-  readonly rules?: RuleChange<PaxosRules>
+  readonly rules?: RuleChange<PaxosRules & Replication>
   /** The handlers that differ, by role. */
   readonly on?: {
     readonly Acceptor?: Handlers<A, Prepare | Accept | Ask | M, Promise | Nack | Accepted | M>
@@ -91,26 +93,65 @@ export interface Added<A extends Fields, P extends Fields, L extends Fields, Mes
   }
 }
 
+/** The changes of a variant that adds the fields `A`, `P` and `L`, and the messages `Own`. */
+interface ChangesWith<A extends Fields, P extends Fields, L extends Fields, Own extends Message.Any>
+  extends
+    Omit<Changes<Extended<AcceptorState, A>, Extended<ProposerState, P>, Extended<LearnerState, L>, Own>, "rules"> {
+  /** Takes the rules of Paxos, and returns those that differ. `spread` may use the added fields and messages. */
+  readonly rules?: (original: PaxosRules & Replication) => Written<PaxosRules & Replication, ProposerState, P, Own>
+}
+
+type Kinds = ReadonlyArray<Message.Kind>
+
 const optionsOfVariant = ["name", ...differences, ...names]
 
 /** Paxos with these changes, as a protocol of its own. */
-export function variant<
-  A extends Fields = Record<never, never>,
-  P extends Fields = Record<never, never>,
-  L extends Fields = Record<never, never>,
-  const Messages extends ReadonlyArray<Message.Kind> = readonly [],
->(
-  changes:
-    & Added<A, P, L, Messages>
-    & NoInfer<
-      Changes<Extended<AcceptorState, A>, Extended<ProposerState, P>, Extended<LearnerState, L>, Message.Of<Messages>>
-    >,
-): ConsensusProtocol.ConsensusProtocol
-/** A variant of Paxos without additions. `Parameters` sees only this signature. */
-export function variant(changes: NoAdditions & Changes): ConsensusProtocol.ConsensusProtocol
-export function variant(
-  changes: Added<Fields, Fields, Fields, readonly []> & Changes,
-): ConsensusProtocol.ConsensusProtocol {
+export const variant: {
+  <
+    A extends Fields = Record<never, never>,
+    P extends Fields = Record<never, never>,
+    L extends Fields = Record<never, never>,
+    const Messages extends Kinds = readonly [],
+  >(
+    changes: Added<A, P, L, Messages> & NoInfer<ChangesWith<A, P, L, Message.Of<Messages>>>,
+  ): ConsensusProtocol.ConsensusProtocol
+  // These two take the type `Changes`.
+  <
+    A extends Fields = Record<never, never>,
+    P extends Fields = Record<never, never>,
+    L extends Fields = Record<never, never>,
+    const Messages extends Kinds = readonly [],
+  >(
+    changes:
+      & Added<A, P, L, Messages>
+      & NoInfer<
+        Changes<Extended<AcceptorState, A>, Extended<ProposerState, P>, Extended<LearnerState, L>, Message.Of<Messages>>
+      >,
+  ): ConsensusProtocol.ConsensusProtocol
+  (changes: NoAdditions & Changes): ConsensusProtocol.ConsensusProtocol
+  // This one explains a mistake.
+  <
+    A extends Fields,
+    P extends Fields,
+    L extends Fields,
+    const Messages extends Kinds,
+    GivenRules extends object,
+    On extends object,
+    OnTimer extends object,
+  >(
+    changes:
+      & Added<A, P, L, Messages>
+      & Explained<
+        GivenRules,
+        On,
+        OnTimer,
+        ChangesWith<AddedFields<A>, AddedFields<P>, AddedFields<L>, AddedMessages<Messages>>,
+        ["role"]
+      >,
+  ): ConsensusProtocol.ConsensusProtocol
+} = (checked: object) => {
+  // Only the caller knows the fields and the messages that its handlers were checked against.
+  const changes = checked as Added<Fields, Fields, Fields, readonly []> & Changes
   const { messages, name, on = {}, onTimer = {}, rules: change, state = {} } = changes
   const claims = Struct.omit(changes, differences)
   const changeOf = (role: keyof typeof on, onTimer?: object) =>
@@ -119,7 +160,7 @@ export function variant(
       ...on.Proposer,
       ...on.Learner,
     })
-  const changed = (quorums: Quorums): PaxosRules => changeRules(name, Roles.rulesOf(quorums), change)
+  const changed = (quorums: Quorums): PaxosRules & Replication => changeRules(name, Roles.rulesOf(quorums), change)
   return ConsensusProtocol.make({
     ...paxos,
     ...knownOptions(claims, optionsOfVariant),

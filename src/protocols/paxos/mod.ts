@@ -28,6 +28,7 @@ export {
   type PaxosRules,
   type Preparing,
   type ProposerState,
+  type Replication,
   type Retry,
   rulesOf,
   type Waiting,

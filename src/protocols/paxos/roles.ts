@@ -12,7 +12,7 @@ import type { Quorums, Sets } from "../../model/Quorum.ts"
 import { become, between, broadcast, cancelTimer, emit, reply, send, setTimer } from "../../role/Command.ts"
 import * as Message from "../../role/Message.ts"
 import * as Role from "../../role/Role.ts"
-import type { Program } from "../../role/Step.ts"
+import type { Program, StepContext } from "../../role/Step.ts"
 import { defaultTimeouts, type Timeouts } from "../Timeouts.ts"
 import {
   Accept,
@@ -42,6 +42,22 @@ export interface PaxosRules extends AcceptorRules, Sets {
   readonly select: (accepted: ReadonlyArray<Proposal | null>, own: Schema.Json) => Schema.Json
 }
 
+/** How a proposer reaches the acceptors. A variant may change this too. */
+export interface Replication {
+  /** Phase 2a: sends the Accept on its way. The state has the promises that the proposer got. Default: to all acceptors. */
+  readonly spread: (
+    state: ProposerState & { readonly mode: Preparing },
+    accept: Accept,
+    context: StepContext,
+  ) => Program<void, Accept>
+}
+
+const replication: Replication = {
+  *spread(_, accept) {
+    yield* broadcast("Acceptor", accept)
+  },
+}
+
 /** An acceptor takes part in a ballot unless it has promised a higher one ("Paxos Made Simple", 2.2, P1a). */
 const acceptorRules: AcceptorRules = {
   promises: (ballot, promised) => !Ballot.isLessThan(ballot, promised),
@@ -49,8 +65,9 @@ const acceptorRules: AcceptorRules = {
 }
 
 /** The rules of the paper, with quorums of these sizes. */
-export const rulesOf = ({ phase1, phase2 }: Quorums): PaxosRules => ({
+export const rulesOf = ({ phase1, phase2 }: Quorums): PaxosRules & Replication => ({
   ...acceptorRules,
+  ...replication,
   elects: (nodes) => nodes.length >= phase1,
   chooses: (nodes) => nodes.length >= phase2,
   // P2c: the value of the highest accepted proposal, or else the client's.
@@ -122,7 +139,7 @@ function* prepare(
 export const makeProposer = (
   quorums: Quorums,
   retry: Retry,
-  rules: PaxosRules = rulesOf(quorums),
+  rules: PaxosRules & Partial<Replication> = rulesOf(quorums),
 ): Role.Role<ProposerState, Propose | Promise | Nack | Decided> =>
   Role.make("Proposer", {
     receives: [Propose, Promise, Nack, Decided],
@@ -161,13 +178,16 @@ export const makeProposer = (
         on: {
           // Phase 2a (2.2): with promises from a quorum, propose the value of the highest accepted proposal, or else
           // the client's.
-          *Promise(state, { accepted, ballot }, { from, members, self }) {
+          *Promise(state, { accepted, ballot }, context) {
+            const { from, members, self } = context
             if (!Ballot.equals(ballot, ballotOf(state, self))) return state
             const promises = { ...state.mode.promises, [from.node]: accepted }
             const acceptors = Object.keys(promises).map((node) => NodeId.make(node))
-            if (!rules.elects(acceptors, members)) return { ...state, mode: Preparing({ promises }) }
+            const preparing = { ...state, mode: Preparing({ promises }) }
+            if (!rules.elects(acceptors, members)) return preparing
             const value = rules.select(Object.values(promises), state.value)
-            yield* broadcast("Acceptor", Accept({ proposal: { ballot, value } }))
+            const { spread = replication.spread } = rules
+            yield* spread(preparing, Accept({ proposal: { ballot, value } }), context)
             yield* setTimer("Retry", retry.timeout)
             return yield* become(state, Waiting({}))
           },
