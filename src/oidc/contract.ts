@@ -4,7 +4,7 @@
  * @module
  */
 import { Context, Schema } from "effect"
-import { RpcMiddleware } from "effect/rpc"
+import * as RpcMiddleware from "effect/rpc/RpcMiddleware"
 import { callerId, Forbidden } from "../mod.ts"
 
 /** A signed-in user. It has only what stays the same when a token is renewed. */

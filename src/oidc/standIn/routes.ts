@@ -4,7 +4,9 @@
  * @module
  */
 import { Clock, Effect, Layer } from "effect"
-import { HttpRouter, HttpServerRequest, HttpServerResponse } from "effect/http"
+import * as HttpRouter from "effect/http/HttpRouter"
+import * as HttpServerRequest from "effect/http/HttpServerRequest"
+import * as HttpServerResponse from "effect/http/HttpServerResponse"
 import { runMode } from "../../mod.ts"
 import { maxNameLength, pageFor, signInPath } from "./page.ts"
 import { tokenOf } from "./tokens.ts"
