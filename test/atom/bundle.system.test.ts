@@ -4,10 +4,11 @@ import { build } from "vite"
 import { expect, it } from "vitest"
 
 /** What a contract needs of the rooms that also hold a node's code. */
-const ofContracts = /^src\/actors\/(Actor|contract|Current|list|PartitionKey|PayloadMigrations)\.ts$/
+const ofContracts =
+  /^src\/(actors\/(Actor|contract|Current|Forbidden|list|PartitionKey|PayloadMigrations)|oidc\/contract)\.ts$/
 
 const ofNodes =
-  /^src\/(actors|services|serve|effect|partitions|protocols|storage|cli|replicated\/(replica|server|machine\/(run|rows|due|stored)))\//
+  /^src\/(actors|oidc|services|serve|effect|partitions|protocols|storage|cli|replicated\/(replica|server|machine\/(run|rows|due|stored)))\//
 
 it("a page with a contract and Atoms bundles no handlers, outbox, jobs or services of a node", async () => {
   const built = await build({
