@@ -48,7 +48,9 @@ const textOf = (json: Schema.Json): Effect.Effect<string> =>
 const partOf = ({ endpoint, service }: Target, exit: Exit): Effect.Effect<Part, ProblemDetails.ProblemDetails> => {
   if (exit._tag === "Success") return Effect.map(textOf(exit.value), (data) => ({ event: "answer", data }))
   const problem = problemOfExit(service.service.name, endpoint, exit)
-  return exit._tag === "Failure" && exit.isDenial !== true
+  // The refusal of an actor's `mayReach` comes from the handler's run, but is an error of the middleware.
+  const isDeclared = endpoint.failures.some(({ type }) => type === problem.type)
+  return exit._tag === "Failure" && exit.isDenial !== true && isDeclared
     ? Effect.succeed({ event: "failure", data: JSON.stringify(problem) })
     : Effect.fail(problem)
 }

@@ -3,7 +3,7 @@ import { expect, it } from "@effect/vitest"
 import { Effect, Layer, Schema } from "effect"
 import { OpenApi } from "effect/http-api"
 import { Rpc, RpcGroup, RpcMiddleware } from "effect/rpc"
-import { Actor, Internal, NeedsToken, ReadOnly, ReplicatedService } from "@synod/synod"
+import { Actor, Forbidden, Internal, NeedsToken, ReadOnly, ReplicatedService } from "@synod/synod"
 import { isOpen } from "../../../src/services/http/mod.ts"
 import { requestOf, type Served, servedWith } from "./fixture.ts"
 import { readerOf } from "./sse.ts"
@@ -97,6 +97,27 @@ it.live("Middleware refuses a stream by its status, and ends one whose caller it
       expect(yield* next).toBeUndefined()
     }))
 })
+
+class Gate extends RpcMiddleware.Service<Gate>()("Gate", { error: Forbidden }) {}
+
+const Safe = Actor.make("Safe", {
+  rpcs: RpcGroup.make(Rpc.make("Lock"), Rpc.make("Peek").annotate(ReadOnly, true)).middleware(Gate),
+})
+
+const safe = Actor.implement(Safe, {
+  mayReach: (self) => Effect.map(self.exists, (isLocked) => !isLocked),
+  handlers: { Lock: (_, self) => self.set({}), Peek: () => Effect.void },
+}).provide(Layer.succeed(Gate, (request) => request))
+
+it.live("An actor's mayReach ends and refuses a stream as middleware does", () =>
+  servedWith([safe], ({ ask, handle }) =>
+    Effect.gen(function* () {
+      const next = yield* follow(handle, "/v1/actors/Safe/Peek/live")
+      expect(yield* next).toEqual(["answer", null])
+      yield* ask("POST /v1/actors/Safe/Lock")
+      expect(yield* next).toMatchObject(["ended", { status: 403, error: { _tag: "Forbidden" } }])
+      expect((yield* ask("GET /v1/actors/Safe/Peek/live")).status).toBe(403)
+    })))
 
 it.live("For a reader that has paused, the node keeps a few answers and the latest", () =>
   servedWith([Sign], ({ ask, handle }) =>
