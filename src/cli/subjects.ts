@@ -34,6 +34,7 @@ import {
   WorkerPool,
 } from "../testing/campaign/mod.ts"
 import { onPartitions } from "../testing/campaign/partitions/subject.ts"
+import { withStandIns } from "../testing/campaign/services/jobs.ts"
 import { ProgramUnderTest, suiteOf } from "../testing/campaign/services/Suite.ts"
 import { Extensions } from "./Extensions.ts"
 import { failure } from "./failure.ts"
@@ -135,7 +136,7 @@ export const Choice: Effect.Effect<Choice> = Effect.gen(function* () {
     ...[...own, ...ofServices, ...readyMade, neighbours].flatMap((service) => onEach(service, protocols, program)),
     ...protocols.flatMap((protocol) => protocol.kind === "log" ? [ofTwins(protocol)] : []),
   ]
-  const application = { singletons: singletonsOf(services, singletons), routes, openRoutes }
+  const application = { singletons: singletonsOf(withStandIns(services, []), singletons), routes, openRoutes }
   const obstacle = isSandboxed() ? undefined : "such code runs only in a sandbox of Deno"
   const surround = (subject: Subject): Subject => ({
     ...subject,

@@ -41,6 +41,8 @@ export interface Subject {
   readonly needsTransactions?: boolean
   /** Whether its days draw their protocols, unless `onProtocol` has chosen one. Default: false. */
   readonly drawsProtocols?: boolean
+  /** Whether its days run on several partitions. Default: false. */
+  readonly hasPartitions?: boolean
   /** The names of Synod's internal sizes that most of its days lower. Default: none. */
   readonly favouredKnobs?: ReadonlyArray<string>
   /** What `ofService` has made it from. */

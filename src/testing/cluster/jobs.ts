@@ -35,14 +35,12 @@ export const problemWithWorkers = (workers: TestWorkers, services: Services): st
   return problemWithStandIns(workers, new Set(services.flatMap(worksOf).map(({ name }) => name)))
 }
 
-/** The services with these workers in place of their own. */
-export const withWorkers = (services: Services, workers: TestWorkers): Services => {
-  if (workers === "real") return services
+/** The services with workers that run something else. A job for which `runOf` has nothing gets no worker. */
+export const withRuns = (services: Services, runOf: (work: Work) => Work["run"] | undefined): Services => {
   // Types of actor that share a job must share its worker.
-  const workerOf = memoize((work: Work) => {
-    const standIn = workers === "none" ? undefined : workers.find(({ job }) => job.name === work.name)
-    return Option.fromUndefinedOr(standIn && workerRunning(work, standIn.run))
-  })
+  const workerOf = memoize((work: Work) =>
+    Option.map(Option.fromUndefinedOr(runOf(work)), (run) => workerRunning(work, run))
+  )
   return services.map((service) => {
     if (worksOf(service).length === 0) return service
     const replaced = Record.map({ ...service.singletons }, (own) => {
@@ -51,6 +49,13 @@ export const withWorkers = (services: Services, workers: TestWorkers): Services 
     })
     return { ...service, singletons: Record.getSomes(replaced) }
   })
+}
+
+/** The services with these workers in place of their own. */
+export const withWorkers = (services: Services, workers: TestWorkers): Services => {
+  if (workers === "real") return services
+  const standIns = workers === "none" ? [] : workers
+  return withRuns(services, ({ name }) => standIns.find(({ job }) => job.name === name)?.run)
 }
 
 /** All entries in the outbox of a type, at one partition. */

@@ -62,6 +62,9 @@ const noting = (note: (batch: Batch, writes: Writes) => void): typeof LeaderEval
 const answerOf = (actor: string): string => `that an answer of ${actor} is linearizable`
 const messageOf = (actor: string): string => `that a message of ${actor} to another partition arrives once and in order`
 
+/** What a day on partitions should judge of a type of actor. */
+export const checksOf = (actor: string): ReadonlyArray<string> => [answerOf(actor), messageOf(actor)]
+
 export class Judge {
   readonly calls: Calls
   readonly whole: Whole = new Whole()
@@ -78,7 +81,7 @@ export class Judge {
     this.#stage = stage
     this.#journal = new Journal(stage, clock, () => false)
     this.calls = new Calls(this.#journal)
-    const ofActors = suite.services.filter(placementOf).flatMap(({ name }) => [answerOf(name), messageOf(name)])
+    const ofActors = suite.services.filter(placementOf).flatMap(({ name }) => checksOf(name))
     for (const what of [...ofActors, ...suite.invariants.map(checkOf), ...suite.omitted]) this.judged[what] = 0
   }
 

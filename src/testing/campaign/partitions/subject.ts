@@ -30,7 +30,7 @@ import { drawNodeCountWithin } from "../sizes.ts"
 import type { Setup, Stage, Subject, Trial } from "../Subject.ts"
 import { combineTargets, names, valueIn } from "../watchedCluster.ts"
 import { Canaries, CanaryServer, withCanaries } from "./canaries.ts"
-import { Judge } from "./Judge.ts"
+import { checksOf, Judge } from "./Judge.ts"
 import { startSplits } from "./splits.ts"
 
 const drawConfig = (protocol: LogProtocol) =>
@@ -213,7 +213,9 @@ export const onPartitions = (subjects: ReadonlyArray<Subject>): Subject => {
       return { ...alone, omitted, services: [], called: [], deployed: [] }
     }
     const { invariants, service, workload } = yield* pick(actors)
-    return suiteOf(service, workload, { ...program, invariants: [...program.invariants, ...invariants] })
+    const suite = suiteOf(service, workload, { ...program, invariants: [...program.invariants, ...invariants] })
+    // A short campaign may never draw the other types.
+    return { ...suite, omitted: [...suite.omitted, ...actors.flatMap(({ service }) => checksOf(service.name))] }
   })
   return {
     name: "partitions",
@@ -223,6 +225,7 @@ export const onPartitions = (subjects: ReadonlyArray<Subject>): Subject => {
     takesProtocol: true,
     drawsProtocols: true,
     needsWriteSets: true,
+    hasPartitions: true,
     favouredKnobs: ["splitPageRows"] satisfies Array<keyof Knobs>,
     ...actors[0] && { tested: actors[0] },
     draw: Effect.gen(function* (): Effect.fn.Return<Setup> {

@@ -6,9 +6,10 @@
 import { Context, Effect, Layer, PrimaryKey, Schema } from "effect"
 import { memoize } from "effect/Function"
 import type * as RpcMiddleware from "effect/rpc/RpcMiddleware"
+import type { StandIn } from "../../../actors/jobs/StandIn.ts"
 import type { Procedure } from "../../../replicated/client/calls.ts"
 import type { Invariant } from "../../../replicated/Invariant.ts"
-import { propsOf } from "../../../replicated/machine/service/annotations.ts"
+import { accessOf, keysOf, keysOfService, propsOf, ReadOnly } from "../../../replicated/machine/service/annotations.ts"
 import { compile } from "../../../replicated/machine/service/Procedure.ts"
 import { Values } from "../../../replicated/machine/callers/Provided.ts"
 import type * as ReplicatedService from "../../../replicated/ReplicatedService.ts"
@@ -32,6 +33,13 @@ export const needsCallers = (service: ReplicatedService.Any): boolean =>
     PrimaryKey.isPrimaryKey(Reflect.get(propsOf(rpc).payloadSchema, "prototype"))
   )
 
+/** The read-only procedures that the author of a service has declared for its clients. */
+export const readsOf = (service: ReplicatedService.Any): ReadonlyArray<string> =>
+  [...service.rpcs.requests.values()]
+    .filter((rpc) => keysOf(rpc) === keysOfService(service) && accessOf(rpc) !== "handlers")
+    .filter((rpc) => Context.get(rpc.annotations, ReadOnly))
+    .map(({ _tag }) => _tag)
+
 /** Replaces each middleware of a service with a stand-in. */
 export const bypassed = (service: ReplicatedService.Any): ReplicatedService.Any => {
   const keys = middlewareOf(service)
@@ -47,7 +55,7 @@ export const bypassed = (service: ReplicatedService.Any): ReplicatedService.Any 
   }
 }
 
-/** The workers of its jobs would act on the outside. They run only as part of the application. */
+/** The workers of its jobs would act on the outside. Only their stand-ins run, as part of the application. */
 const withoutWorkers = memoize((service: ReplicatedService.Any) =>
   service.singletons ? { ...service, singletons: {} } : service
 )
@@ -61,6 +69,8 @@ export interface ProgramUnderTest {
   readonly services: Services
   readonly invariants: ReadonlyArray<Invariant>
   readonly application: Application
+  /** Default: none. */
+  readonly standIns?: ReadonlyArray<StandIn> | undefined
   /** Why its singletons and routes cannot run here; `undefined` if they can. */
   readonly obstacle?: string | undefined
 }
@@ -84,6 +94,10 @@ export const partsOf = (
   ...(routes ?? openRoutes) === undefined ? [] : [routesInWords],
 ]
 
+/** No day comes to rest, so it cannot judge such an invariant. */
+export const atRestInWords = ({ name }: Invariant): string =>
+  `the invariant "${name}", because it holds only at rest: run check`
+
 /** The services of a day, and what their clients do. */
 export interface Suite {
   /** The nodes run these, in place of ready-made ones of their names. */
@@ -91,6 +105,7 @@ export interface Suite {
   /** The subject, and those of the others that do not come with Synod. */
   readonly called: Services
   readonly invariants: ReadonlyArray<Invariant>
+  readonly standIns: ReadonlyArray<StandIn>
   /** `undefined` for random calls. */
   readonly workload: MakeWorkload | undefined
   /** The singletons and routes that the nodes may run. */
@@ -135,12 +150,17 @@ export const suiteOf = (
     services: workload === undefined ? services.map(bypassed) : services,
     called: services.filter((service) => service === subject || !builtIn.includes(service)),
     invariants: [...invariants].filter(({ isAtRest }) => isAtRest !== true),
+    standIns: program.standIns ?? [],
     workload,
     application: obstacle === undefined ? application : {},
     deployed: workload === undefined ? deployed.map(bypassed) : deployed,
     shortRuns: isSmallDay ? 60 : 10,
     omitted: [
       ...partsOf(application).map((part) => obstacle === undefined ? callFrom(part) : `${part}, because ${obstacle}`),
+      ...invariants.values().filter(({ isAtRest }) => isAtRest === true).map(atRestInWords),
+      ...isOwn && workload !== undefined && services.flatMap(readsOf).length > 0
+        ? ["live queries, beside a workload"]
+        : [],
       ...services.filter(({ migrations = [] }) => migrations.length > 0)
         .map(({ name }) => `the migrations of ${name}, because a day begins without data: run preflight`),
       ...skipped.values().map((key) =>

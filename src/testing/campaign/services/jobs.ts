@@ -1,16 +1,21 @@
 /**
- * Ends the jobs of actors on a machine without workers. Their results are drawn from their Schemas.
+ * Ends the jobs of actors without their real workers. Their results are drawn from their Schemas.
  *
  * @module
  */
-import { Schema } from "effect"
+import { Arbitrary, Array, Effect, Random, Schema } from "effect"
 import type * as Rpc from "effect/rpc/Rpc"
 import { resultProcedureOf } from "../../../actors/admin.ts"
+import type { StandIn } from "../../../actors/jobs/StandIn.ts"
+import type { Work } from "../../../actors/jobs/Work.ts"
 import * as Outbox from "../../../actors/Outbox.ts"
 import type { State } from "../../../actors/Type.ts"
 import type { Procedure } from "../../../replicated/client/calls.ts"
 import { keysOf } from "../../../replicated/machine/service/annotations.ts"
+import type { Services } from "../../../serve/services.ts"
+import { withRuns } from "../../cluster/jobs.ts"
 import type { Dice } from "../../faults/Dice.ts"
+import { sleepAbout } from "../chance.ts"
 import type { Replay } from "./audit/Replay.ts"
 
 const prefix = resultProcedureOf("")
@@ -18,6 +23,21 @@ const prefix = resultProcedureOf("")
 /** The job whose results a procedure takes, if any. */
 export const jobOf = (rpc: Rpc.Any): string | undefined =>
   keysOf(rpc) !== undefined && rpc._tag.startsWith(prefix) ? rpc._tag.slice(prefix.length) : undefined
+
+/** The average time of an attempt whose result is drawn. */
+const attemptMs = 100
+
+const drawingResults = ({ result }: Work): Work["run"] =>
+  Effect.fnUntraced(function* () {
+    yield* sleepAbout(attemptMs)
+    const options = { size: 4, count: 1, seed: yield* Random.nextInt }
+    const drawn = yield* Effect.orDie(Arbitrary.sampleEffect(Arbitrary.schema(result), options))
+    return yield* Effect.fromResult(Array.getUnsafe(drawn, 0))
+  })
+
+/** The services with workers that run these stand-ins. The attempts at any other job end at random. */
+export const withStandIns = (services: Services, standIns: ReadonlyArray<StandIn>): Services =>
+  withRuns(services, (work) => standIns.find(({ job }) => job.name === work.name)?.run ?? drawingResults(work))
 
 const decodeResult = Schema.decodeUnknownSync(Schema.Struct({ payload: Schema.Struct({ result: Schema.Json }) }))
 

@@ -4,6 +4,8 @@
  * @module
  */
 import { Arbitrary, Context, Effect, Exit, Predicate, Random, Result, Schema } from "effect"
+import { resultProcedureOf } from "../../../actors/admin.ts"
+import type { StandIn } from "../../../actors/jobs/StandIn.ts"
 import { invariant } from "../../../internal/invariant.ts"
 import { NodeId } from "../../../model/NodeId.ts"
 import type { Procedure } from "../../../replicated/client/calls.ts"
@@ -52,7 +54,7 @@ export const leavesOf = (json: Schema.Json): Leaves => {
 // What the Schemas and the initial states of services say about their calls.
 
 /** A call of a procedure. */
-interface Input {
+export interface Input {
   readonly call: Procedure
   readonly service: Compiled
   readonly procedure: Handled
@@ -136,21 +138,26 @@ export interface Samples {
   readonly dice: Dice
 }
 
-export const drawSamples: (services: Services) => Effect.Effect<Samples> = Effect.fnUntraced(function* (services) {
-  const seed = yield* Random.nextInt
-  const drawn = (yield* Effect.forEach(services, (service) => drawInputs(service, seed))).flat()
-  const inputs = drawn.filter(({ procedure }) => procedure.access !== "handlers")
-  // Without any actor, the state holds only what is Synod's own.
-  const plain = services.filter((service) => keysOfService(service) === undefined).map((service) => compile(service))
-  const states = plain.map(({ initial, state }) => state.encode(initial))
-  return {
-    inputs,
-    results: drawn.filter(({ procedure }) => procedure.access === "handlers").map(({ call }) => call),
-    bounds: services.flatMap(boundsOf),
-    known: leavesOf([...states, ...new Set(inputs.map(({ provided = null }) => provided))]).filter(isSmall),
-    dice: new Dice(yield* Random.withSeed(Effect.service(Random.Random), seed)),
-  }
-})
+/** Only its stand-in knows which results a job can have, so none are drawn for the jobs that have one. */
+export const drawSamples = Effect.fnUntraced(
+  function* (services: Services, standIns: ReadonlyArray<StandIn> = []): Effect.fn.Return<Samples> {
+    const known = new Set(standIns.map(({ job }) => resultProcedureOf(job.name)))
+    const seed = yield* Random.nextInt
+    const drawn = (yield* Effect.forEach(services, (service) => drawInputs(service, seed))).flat()
+    const inputs = drawn.filter(({ procedure }) => procedure.access !== "handlers")
+    // Without any actor, the state holds only what is Synod's own.
+    const plain = services.filter((service) => keysOfService(service) === undefined).map((service) => compile(service))
+    const states = plain.map(({ initial, state }) => state.encode(initial))
+    return {
+      inputs,
+      results: drawn.filter(({ procedure }) => procedure.access === "handlers").map(({ call }) => call)
+        .filter(({ procedure }) => !known.has(procedure)),
+      bounds: services.flatMap(boundsOf),
+      known: leavesOf([...states, ...new Set(inputs.map(({ provided = null }) => provided))]).filter(isSmall),
+      dice: new Dice(yield* Random.withSeed(Effect.service(Random.Random), seed)),
+    }
+  },
+)
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Chooses calls that meet on the same few rows. Each caller has its own values and its own mix of procedures, since one

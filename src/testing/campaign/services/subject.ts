@@ -56,6 +56,8 @@ import { checkApprovals } from "./approvals.ts"
 import { Audit } from "./audit/Audit.ts"
 import { Calls } from "./audit/Calls.ts"
 import { Journal, writingTo } from "./audit/Journal.ts"
+import { LiveAnswers } from "./audit/LiveAnswers.ts"
+import { followAtRandom } from "./liveQueries.ts"
 import { drawSamples, RandomCaller, randomCalls, type Samples } from "./randomCalls.ts"
 import { SimulatedApplication } from "./SimulatedApplication.ts"
 import { needsCallers, partsOf, ProgramUnderTest, type Suite, suiteOf } from "./Suite.ts"
@@ -66,6 +68,10 @@ interface AuditedWorkload extends Pick<Workload, "act" | "look"> {
   readonly machine: typeof StateMachine
   /** Records the calls of a client under this name. */
   readonly recording: (own: ReplicatedClientService, client: string) => ReplicatedClientService
+  /** Follows live queries for ever, and looks at them after each `pause`; `undefined` under a workload. */
+  readonly follow?:
+    | ((client: string, pause: Effect.Effect<void>) => Effect.Effect<never, never, ReplicatedClient>)
+    | undefined
   /** Chooses the calls of the clients; `undefined` under a workload. */
   readonly caller: RandomCaller | undefined
   readonly judges: Pick<Trial, "judged" | "told" | "verdict">
@@ -75,7 +81,7 @@ export const workloadOf = (suite: Suite, stage: Stage): Effect.Effect<readonly [
   suite.workload === undefined
     ? Effect.zipWith(
       Effect.map(drawSamples(suite.called), (samples) => new RandomCaller(samples, "all")),
-      drawSamples(suite.called),
+      drawSamples(suite.called, suite.standIns),
       (caller, alone) => [randomCalls(caller), caller, alone],
     )
     : Effect.succeed([suite.workload(stage)])
@@ -86,7 +92,7 @@ const startAudited: (suite: Suite, stage: Stage) => Effect.Effect<AuditedWorkloa
     const [{ act, judged, look, told, verdict }, caller, samples] = yield* workloadOf(suite, stage)
     // The journal knows the services only once a node has started.
     let made: Audit | undefined
-    const makeAudit = (): Audit => new Audit({ suite, journal, calls, samples }, stage)
+    const makeAudit = (): Audit => new Audit({ suite, journal, calls, liveAnswers, samples }, stage)
     const audit = () => made ??= makeAudit()
     // A defect may end the day, so its audit cannot wait.
     const explain = (where: string): boolean => {
@@ -99,9 +105,11 @@ const startAudited: (suite: Suite, stage: Stage) => Effect.Effect<AuditedWorkloa
     }
     const journal = new Journal(stage, yield* Clock.Clock, explain)
     const calls = new Calls(journal)
+    const liveAnswers = new LiveAnswers()
     return {
       act,
       look,
+      follow: caller && followAtRandom(caller, journal, liveAnswers),
       caller,
       machine: writingTo(journal),
       recording: (own, client) => calls.recording(own, client),
@@ -135,7 +143,7 @@ const askStatus = ReplicatedClient.use(({ status }) => status)
 
 /** The clients of a workload. `via` may replace the client of the caller with this index. Each caller runs `first`. */
 export const loadOf = (
-  workload: Pick<AuditedWorkload, "act" | "look" | "recording">,
+  workload: Pick<AuditedWorkload, "act" | "follow" | "look" | "recording">,
   config: Pick<DeploymentConfig, "clients" | "rhythm" | "thinkMs">,
   route: () => Route,
   stage: Stage,
@@ -164,7 +172,9 @@ export const loadOf = (
   const caller = (index: number) =>
     named((name) => {
       const call = Effect.andThen(pause, Effect.ignore(attempt(workload.act, name)))
-      const calls = Effect.andThen(first, Effect.forever(call))
+      const follow = index === 0 ? workload.follow?.(name, pause) : undefined
+      const forever = follow === undefined ? Effect.forever(call) : Effect.raceFirst(Effect.forever(call), follow)
+      const calls = Effect.andThen(first, forever)
       return pool.as(Effect.updateService(calls, ReplicatedClient, (own) => via(own, index)))
     })
   return {

@@ -21,7 +21,7 @@ import type { ClientOperations, Stage } from "../../Subject.ts"
 import type { Judged } from "../../Verdict.ts"
 import { drawEnding, jobOf } from "../jobs.ts"
 import { type Leaf, leavesOf, mapLeaves, mayBeRefusal, RandomCaller, type Samples } from "../randomCalls.ts"
-import type { Suite } from "../Suite.ts"
+import { readsOf, type Suite } from "../Suite.ts"
 import { type Calls, type ClientCall, type HandlerAnswer, isSame, keyOf, mismatchesOf } from "./Calls.ts"
 import {
   afterTheDay,
@@ -36,6 +36,7 @@ import {
   unexplained,
 } from "./Failure.ts"
 import { type Applied, type Journal, type Read, withLate } from "./Journal.ts"
+import { type LiveAnswers, LiveJudge, liveQueryOf } from "./LiveAnswers.ts"
 import { checkOf, commits, dueWorkOf, type Program, Replay, requestOf, successOf, withoutSession } from "./Replay.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -163,6 +164,7 @@ export interface Evidence {
   readonly suite: Suite
   readonly journal: Journal
   readonly calls: Calls
+  readonly liveAnswers: LiveAnswers
   /** Further calls for a machine without a cluster; `undefined` if the suite has a workload. */
   readonly samples: Samples | undefined
 }
@@ -194,6 +196,7 @@ export class Audit {
   readonly #stage: Stage
   readonly #program: Program
   readonly #replay: Replay
+  readonly #live: LiveJudge
   readonly #counts = new Map<string, number>()
   /** The calls of the log by their requests, because a client may send one several times. */
   readonly #entries = new Map<string, HandlerAnswer>()
@@ -215,6 +218,7 @@ export class Audit {
     const tested = journal.services.length === 0 ? [] : services.map(({ name }) => name)
     this.#program = { services: journal.services, tested, invariants }
     this.#replay = new Replay(this.#program, this.#counts)
+    this.#live = new LiveJudge(evidence.liveAnswers, this.#replay)
   }
 
   /** Reports the first violation to the stage. */
@@ -244,6 +248,7 @@ export class Audit {
       const applied = log[position - 1]
       if (applied !== undefined) this.#apply(applied, position)
       for (const read of reads.get(position) ?? []) this.#read(read, position)
+      if (!this.#hasFailed) this.#judgeLiveAnswers(position)
     }
   }
 
@@ -258,6 +263,7 @@ export class Audit {
       const definition = called.find(({ name }) => name === service.name)
       return definition === undefined ? [] : Object.entries(checksOf(definition, service, this.#counts))
     })
+    const ofLive = called.flatMap((service) => readsOf(service).map((read) => liveQueryOf(service.name, read)))
     const denied = Map.groupBy(calls.all.filter(isDenied), ({ procedure }) => nameOf(procedure))
     return {
       "an answer to a client, against the log and the handlers": this.#heard,
@@ -265,6 +271,7 @@ export class Audit {
       ...samples && { "a further call without a cluster": this.#madeAlone },
       ...Object.fromEntries(expected.map((what) => [what, this.#counts.get(what) ?? 0])),
       ...Object.fromEntries(ofServices),
+      ...samples && Object.fromEntries(ofLive.map((what) => [what, this.#live.counts.get(what) ?? 0])),
       ...Object.fromEntries(this.#guarded.values().map((name) => [`an answer of ${name} after its middleware`, 0])),
       ...Object.fromEntries(
         denied.entries().map(([name, all]) => [`nothing of ${name}, because middleware denied the call`, all.length]),
@@ -294,13 +301,23 @@ export class Audit {
     }
   }
 
-  #read({ asked, atMs, exit }: Read, position: number): void {
+  #read(answered: Read, position: number): void {
+    const { asked, atMs, exit } = answered
     const [{ procedure, service: { service } }, name, payload, , provided] = asked
     const read = { service: service.name, procedure: name, payload: procedure.payload.encode(payload) }
     const own = this.#replay.read(asked, withoutSession(read, provided && service.provided.encode(provided)))
     if (this.#replay.failure !== undefined) return void this.#explain(this.#replay.failure, atMs)
     this.#compare(read, own, exit, atMs)
-    this.#reads.push({ key: keyOf(this.#replay, read), position, exit: own })
+    const key = keyOf(this.#replay, read)
+    this.#reads.push({ key, position, exit: own })
+    this.#live.ran(key, answered)
+  }
+
+  #judgeLiveAnswers(position: number): void {
+    const wrong = this.#live.judgeAt(position)
+    const { failure } = this.#replay
+    if (failure !== undefined) this.#explain(failure, this.#evidence.journal.nowMs)
+    else if (wrong !== undefined) this.#fail(wrong.what, "safety", wrong.atMs)
   }
 
   #compare(call: Procedure, own: messages.Exit, theirs: messages.Exit | undefined, atMs: number): void {

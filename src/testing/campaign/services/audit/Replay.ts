@@ -245,13 +245,16 @@ export class Replay extends Stepwise {
     return this.take(call, batch.seed, ordinal ?? this.ordinal)
   }
 
-  /** Answers the read of another machine again. It becomes a step only if it dies. */
-  read([, name, payload, seed, provided, moment]: Read["asked"], read: Call): Exit {
+  /** Answers the read of another machine again. It becomes a step only if it dies. Its random numbers depend on `ordinal`. */
+  read([, name, payload, seed, provided, moment]: Read["asked"], read: Call, ordinal: number = this.ordinal): Exit {
     const located = this.find(read.service, name)
     if (typeof located === "string") throw new Error(located)
+    const own = this.ordinal
+    this.ordinal = ordinal
     const exit = this.query(located, name, payload, seed, provided, moment)
+    this.ordinal = own
     if (exit._tag === "Success") this.#count(successOf(read.service, name))
-    if (exit._tag === "Died") this.#note([], { ran: { call: read, ordinal: this.ordinal, exit } })
+    if (exit._tag === "Died") this.#note([], { ran: { call: read, ordinal, exit } })
     return exit
   }
 

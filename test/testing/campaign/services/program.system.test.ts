@@ -1,0 +1,107 @@
+/** What days do with a user's program besides calling it: they follow its reads, and stand in for its workers. */
+import { afterEach, expect, it, vi } from "@effect/vitest"
+import { Clock, Context, Effect, Random, Result, Schema } from "effect"
+import { Rpc, RpcGroup, RpcMiddleware } from "effect/rpc"
+import { Actor, Invariant, Job, ReadOnly } from "@synod/synod"
+import { Extensions } from "../../../../src/cli/Extensions.ts"
+import { Subjects } from "../../../../src/cli/subjects.ts"
+import { ReadSet } from "../../../../src/replicated/machine/run/ReadSet.ts"
+import { Day, Plan, type Verdict, withNodeCount, WorkerPool } from "../../../../src/testing/campaign/mod.ts"
+
+afterEach(() => vi.restoreAllMocks())
+
+type Outcome = { readonly judged: Verdict.Judged; readonly violations: ReadonlyArray<string> }
+
+/** Simulates days of the subject "board" on one node, until one fails or is the wanted one. Returns that day. */
+const firstDay = Effect.fnUntraced(
+  function* (program: Omit<Extensions, "subjects">, isWanted: (day: Outcome) => boolean) {
+    const subjects = yield* Effect.provideService(Subjects, Extensions, { ...program, subjects: [] })
+    const subject = yield* withNodeCount(yield* WorkerPool.find(subjects, "board"), 1)
+    for (let seed = 0; seed < 20; seed++) {
+      const { judged = {}, violations } =
+        (yield* Day.live(yield* Plan.plan(subject, seed, { durationMs: 8000 }))).verdict
+      const day = { judged, violations: violations.map(({ what }) => what) }
+      if (day.violations.length > 0 || isWanted(day)) return day
+    }
+    return expect.unreachable("no day was the wanted one")
+  },
+)
+
+const hasJudged = (what: string, times = 1) => ({ judged }: Outcome) => (judged[what] ?? 0) >= times
+
+class Reader extends Context.Service<Reader, boolean>()("test/Reader") {}
+class SignIn extends RpcMiddleware.Service<SignIn, { provides: Reader }>()("test/SignIn") {}
+
+const read = <const Name extends string>(name: Name) =>
+  Rpc.make(name, { success: Schema.String }).annotate(ReadOnly, true)
+
+const Board = Actor.make("Board", {
+  rpcs: RpcGroup.make(Rpc.make("Pin"), read("Count"), read("Age"), read("Lucky"), read("Mine").middleware(SignIn)),
+})
+
+const BoardServer = Actor.implement(Board, {
+  state: Schema.Int,
+  initial: 0,
+  provided: { [Reader.key]: Schema.Boolean },
+  handlers: {
+    Pin: (_, board) => Effect.asVoid(board.update((count) => count + 1)),
+    Count: (_, board) => Effect.map(board.state, String),
+    Age: (_, board) => Effect.zipWith(board.date, Clock.currentTimeMillis, (dateMs, nowMs) => `${dateMs} ${nowMs}`),
+    Lucky: () => Effect.map(Random.next, String),
+    Mine: (_, board) => Effect.zipWith(board.state, Reader, (count, isOwner) => isOwner ? `${count}` : "hidden"),
+  },
+})
+
+it.effect("live queries agree with fresh reads, also if they depend on the time, on chance or on the caller", () =>
+  Effect.gen(function* () {
+    const { judged, violations } = yield* firstDay(
+      { services: [BoardServer] },
+      hasJudged("a live query of Board.Count", 10),
+    )
+    expect(violations).toEqual([])
+    for (const name of ["Count", "Age", "Lucky", "Mine"]) {
+      expect(judged[`a live query of Board.${name}`], name).toBeGreaterThan(0)
+    }
+  }))
+
+it.effect("a node that forgets what a live query has read fails the day", () =>
+  Effect.gen(function* () {
+    vi.spyOn(ReadSet.prototype, "finish").mockReturnValue(new Map())
+    expect((yield* firstDay({ services: [BoardServer] }, () => false)).violations).toEqual([
+      expect.stringMatching(/^a live query is wrong: c\d+ follows Board\.(Count|Mine).* but a fresh read gives/),
+    ])
+  }))
+
+const Poster = Actor.make("Board", { rpcs: RpcGroup.make(Rpc.make("Pin")) })
+
+/** A program with one job. `seen` has what its real worker has done, and the results that its actor has got. */
+const posting = () => {
+  const seen = { real: 0, results: new Set<string>() }
+  const Print = Job.make("Print", {
+    payload: Schema.Null,
+    success: Schema.String,
+    run: () => Effect.as(Effect.sync(() => seen.real++), "real"),
+  })
+  const server = Actor.implement(Poster, {
+    uses: [Print],
+    handlers: { Pin: () => Print.enqueue(null) },
+    onResult: { Print: ({ result }) => Effect.sync(() => void Result.map(result, (text) => seen.results.add(text))) },
+  })
+  return { Print, seen, server }
+}
+
+/** Workers run only in a process that has no permissions. */
+const pretendSandbox = () => vi.spyOn(Deno.permissions, "querySync").mockReturnValue({ state: "denied" } as never)
+
+it.effect("the workers of a day end jobs at random, and never run the real ones", () =>
+  Effect.gen(function* () {
+    const { seen, server } = posting()
+    const invariants = [Invariant.atRest("all is printed", [server], () => false)]
+    pretendSandbox()
+    const { judged, violations } = yield* firstDay(
+      { services: [server], invariants },
+      hasJudged('a call from the singleton "job/Print"', 10),
+    )
+    expect([violations, seen.real]).toEqual([[], 0])
+    expect(judged['the invariant "all is printed", because it holds only at rest: run check']).toBe(0)
+  }))
