@@ -77,7 +77,19 @@ it("the code on every page is part of a file that runs", () => {
   expect(blocks.filter(({ code }) => !running.some((file) => file.includes(code)))).toEqual([])
 })
 
-const entries = ["", "/atom", "/oidc", "/cli", "/serve", "/role", "/protocols", "/variants", "/testing", "/effect"].map(
+const entries = [
+  "",
+  "/atom",
+  "/oidc",
+  "/cli",
+  "/serve",
+  "/role",
+  "/protocols",
+  "/variants",
+  "/testing",
+  "/testing/actor",
+  "/effect",
+].map(
   (it) => `@synod/synod${it}`,
 )
 

@@ -24,6 +24,7 @@ const ofManual = [
   "./protocols",
   "./variants",
   "./testing",
+  "./testing/actor",
   "./effect",
   "./atom",
   "./oidc",

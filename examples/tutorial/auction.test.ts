@@ -3,7 +3,7 @@ import assert from "node:assert/strict"
 import { test } from "node:test"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
-import { TestActor } from "@synod/synod/testing"
+import { TestActor } from "@synod/synod/testing/actor"
 import { Auction, AuctionServer } from "./auction.ts"
 
 test("each bid keeps the auction open for another minute", () =>
