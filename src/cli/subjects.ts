@@ -136,11 +136,18 @@ export const Choice: Effect.Effect<Choice> = Effect.gen(function* () {
     ...[...own, ...ofServices, ...readyMade, neighbours].flatMap((service) => onEach(service, protocols, program)),
     ...protocols.flatMap((protocol) => protocol.kind === "log" ? [ofTwins(protocol)] : []),
   ]
-  const application = { singletons: singletonsOf(withStandIns(services, []), singletons), routes, openRoutes }
+  const { standIns = [] } = program
+  const application = { singletons: singletonsOf(withStandIns(services, standIns), singletons), routes, openRoutes }
   const obstacle = isSandboxed() ? undefined : "such code runs only in a sandbox of Deno"
   const surround = (subject: Subject): Subject => ({
     ...subject,
-    draw: Effect.provideService(subject.draw, ProgramUnderTest, { services, invariants, application, obstacle }),
+    draw: Effect.provideService(subject.draw, ProgramUnderTest, {
+      services,
+      invariants,
+      standIns,
+      application,
+      obstacle,
+    }),
   })
   return { usual: distinct(usual).map(surround), all: distinct([...usual, ...others]).map(surround) }
 })

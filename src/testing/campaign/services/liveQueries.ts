@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Effect, Stream } from "effect"
+import { Effect, type Scope, Stream } from "effect"
 import { liveQueries } from "../../../replicated/client/live/sources.ts"
 import { ReplicatedClient } from "../../../replicated/client/ReplicatedClient.ts"
 import type * as messages from "../../../replicated/wire/messages.ts"
@@ -15,7 +15,7 @@ import { providing } from "./Suite.ts"
 import { timeoutMs } from "./Workload.ts"
 
 /** How often the client looks at its queries before it opens others, and the least average pause between two looks. */
-const looks = 6
+const looks = 4
 const minPauseMs = 20
 
 /** An open query. It shows nothing before its first answer, and after its end. */
@@ -41,24 +41,29 @@ const drawQueries = (caller: RandomCaller): ReadonlyArray<Input> => {
   return Array.from(reads.values(), (own) => caller.next(own[dice.below(own.length)]))
 }
 
-/** Opens queries, looks at them after each `pause`, and then opens others. It never ends. */
-export const followAtRandom = (caller: RandomCaller, journal: Journal, answers: LiveAnswers) =>
-  Effect.fnUntraced(
-    function* (client: string, pause: Effect.Effect<void>) {
+/** Follows some queries, and looks at them each time that `meanwhile` has run. */
+export type Follow = <E, R>(
+  client: string,
+  meanwhile: Effect.Effect<unknown, E, R>,
+) => Effect.Effect<void, E, Exclude<R, Scope.Scope> | ReplicatedClient>
+
+/** `undefined` if the services have nothing to read. */
+export const followAtRandom = (caller: RandomCaller, journal: Journal, answers: LiveAnswers): Follow | undefined => {
+  if (!caller.samples.inputs.some(({ procedure }) => procedure.isReadOnly)) return undefined
+  const look = Effect.fnUntraced(function* (client: string, all: ReadonlyArray<Followed>) {
+    const answered = all.filter(({ shown }) => shown !== undefined)
+    const from = journal.position
+    if (!(yield* Effect.isSuccess(Effect.timeout((yield* liveQueries).caughtUp, timeoutMs)))) return
+    for (const { input, shown } of answered) {
+      if (shown !== undefined) answers.add({ client, input, shown, from, to: journal.position, atMs: journal.nowMs })
+    }
+  })
+  return (client, meanwhile) =>
+    Effect.scoped(Effect.gen(function* () {
       const all = yield* Effect.forEach(drawQueries(caller), open)
-      if (all.length === 0) return yield* Effect.never
-      const { caughtUp } = yield* liveQueries
-      for (let look = 0; look < looks; look++) {
-        yield* Effect.andThen(sleepAbout(minPauseMs), pause)
-        const answered = all.filter(({ shown }) => shown !== undefined)
-        const from = journal.position
-        if (!(yield* Effect.isSuccess(Effect.timeout(caughtUp, timeoutMs)))) continue
-        for (const { input, shown } of answered) {
-          if (shown === undefined) continue
-          answers.add({ client, input, shown, from, to: journal.position, atMs: journal.nowMs })
-        }
+      for (let count = 0; count < looks; count++) {
+        yield* Effect.andThen(sleepAbout(minPauseMs), meanwhile)
+        yield* look(client, all)
       }
-    },
-    Effect.scoped,
-    (round) => Effect.forever(round),
-  )
+    }))
+}

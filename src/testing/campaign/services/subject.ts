@@ -57,7 +57,7 @@ import { Audit } from "./audit/Audit.ts"
 import { Calls } from "./audit/Calls.ts"
 import { Journal, writingTo } from "./audit/Journal.ts"
 import { LiveAnswers } from "./audit/LiveAnswers.ts"
-import { followAtRandom } from "./liveQueries.ts"
+import { type Follow, followAtRandom } from "./liveQueries.ts"
 import { drawSamples, RandomCaller, randomCalls, type Samples } from "./randomCalls.ts"
 import { SimulatedApplication } from "./SimulatedApplication.ts"
 import { needsCallers, partsOf, ProgramUnderTest, type Suite, suiteOf } from "./Suite.ts"
@@ -68,10 +68,8 @@ interface AuditedWorkload extends Pick<Workload, "act" | "look"> {
   readonly machine: typeof StateMachine
   /** Records the calls of a client under this name. */
   readonly recording: (own: ReplicatedClientService, client: string) => ReplicatedClientService
-  /** Follows live queries for ever, and looks at them after each `pause`; `undefined` under a workload. */
-  readonly follow?:
-    | ((client: string, pause: Effect.Effect<void>) => Effect.Effect<never, never, ReplicatedClient>)
-    | undefined
+  /** Opens live queries, whose answers the audit judges; `undefined` under a workload. */
+  readonly follow?: Follow | undefined
   /** Chooses the calls of the clients; `undefined` under a workload. */
   readonly caller: RandomCaller | undefined
   readonly judges: Pick<Trial, "judged" | "told" | "verdict">
@@ -106,10 +104,11 @@ const startAudited: (suite: Suite, stage: Stage) => Effect.Effect<AuditedWorkloa
     const journal = new Journal(stage, yield* Clock.Clock, explain)
     const calls = new Calls(journal)
     const liveAnswers = new LiveAnswers()
+    const follow = caller && followAtRandom(caller, journal, liveAnswers)
     return {
       act,
-      look,
-      follow: caller && followAtRandom(caller, journal, liveAnswers),
+      look: follow === undefined ? look : (client) => Effect.andThen(look(client), follow(client, act(client))),
+      follow,
       caller,
       machine: writingTo(journal),
       recording: (own, client) => calls.recording(own, client),
@@ -173,8 +172,11 @@ export const loadOf = (
     named((name) => {
       const call = Effect.andThen(pause, Effect.ignore(attempt(workload.act, name)))
       const follow = index === 0 ? workload.follow?.(name, pause) : undefined
-      const forever = follow === undefined ? Effect.forever(call) : Effect.raceFirst(Effect.forever(call), follow)
-      const calls = Effect.andThen(first, forever)
+      const calling = Effect.forever(call)
+      const calls = Effect.andThen(
+        first,
+        follow === undefined ? calling : Effect.raceFirst(calling, Effect.forever(follow)),
+      )
       return pool.as(Effect.updateService(calls, ReplicatedClient, (own) => via(own, index)))
     })
   return {
