@@ -1,6 +1,3 @@
-/** @jsxRuntime automatic */
-/** @jsxImportSource react */
-/** @jsxImportSourceTypes @types/react */
 /** The guestbook's page, for docs/react.md. It knows nothing of Effect. */
 import { createClient } from "@synod/synod/client"
 import { type Preloaded, SynodProvider, useCall, useConnection, useLive, usePages } from "@synod/synod/react"

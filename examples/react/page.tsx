@@ -1,7 +1,4 @@
 /// <reference lib="dom" />
-/** @jsxRuntime automatic */
-/** @jsxImportSource react */
-/** @jsxImportSourceTypes @types/react */
 /** Continues in the browser from what `render.tsx` has made. */
 // @ts-types="@types/react-dom/client"
 import { hydrateRoot } from "react-dom/client"

@@ -1,6 +1,3 @@
-/** @jsxRuntime automatic */
-/** @jsxImportSource react */
-/** @jsxImportSourceTypes @types/react */
 /** Renders the page on a web server. */
 // @ts-types="@types/react-dom/server"
 import { renderToString } from "react-dom/server"

@@ -126,11 +126,11 @@ export class Page {
 
   private mount(live: Live<unknown>, first: FirstAnswers): Mounted {
     const known = this.mounted.get(live)
-    if (known !== undefined) return known
     const shown = this.get(live, first)
-    first.unused.delete(live.key)
+    if (known?.shown.status !== "loading") first.unused.delete(live.key)
+    if (known !== undefined) return known
     const leave = this.display.mount(live, shown)
-    const unsubscribe = live.subscribe(() => live.get() === mounted.latest || this.takeRound())
+    const unsubscribe = live.subscribe(() => live.get() === this.mounted.get(live)?.latest || this.takeRound())
     const unmount = () => {
       this.mounted.delete(live)
       unsubscribe()

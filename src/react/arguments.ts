@@ -15,4 +15,7 @@ export const procedureOf = <P>(hook: string, procedure: P): P => {
 export const checkOptions = (options: object): void => {
   const unknown = Object.keys(options).find((name) => name !== "optimistic")
   if (unknown !== undefined) throw new TypeError(`useCall has no option "${unknown}"; its only option is "optimistic"`)
+  if ("optimistic" in options && options.optimistic !== undefined && typeof options.optimistic !== "function") {
+    throw new TypeError('the option "optimistic" of useCall must be a function, such as (payload, update) => …')
+  }
 }

@@ -6,8 +6,6 @@ import type { Duplex } from "node:stream"
 import { onTestFinished } from "vitest"
 
 export class Front {
-  /** The path of each WebSocket that the page has asked for. */
-  readonly dials: Array<string> = []
   /** While it is set, new sockets are refused. */
   isOffline = false
   private readonly pairs = new Set<readonly [Duplex, Duplex]>()
@@ -15,8 +13,7 @@ export class Front {
   /** Listens until the test has finished. */
   async listen(nodePort: number, html: string): Promise<URL> {
     const server = createServer((_, response) => response.setHeader("content-type", "text/html").end(html))
-    server.on("upgrade", ({ headers, url = "" }, page: Duplex) => {
-      this.dials.push(url)
+    server.on("upgrade", ({ headers, url }, page: Duplex) => {
       if (this.isOffline) return void page.destroy()
       const node = connect(nodePort, "127.0.0.1")
       const lines = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`)

@@ -11,6 +11,9 @@ import { Page, type PageProps, probes, tokenOf } from "./page.tsx"
 let user: string | null = "ada"
 const synod = createClient<typeof App>({ url: "/", token: () => user && tokenOf(user), timeoutMs: 120_000 })
 
+const statuses: Array<string> = []
+synod.connection.subscribe(() => statuses.push(synod.connection.get().status))
+
 const signIn = (name: string | null) => {
   user = name
   synod.refreshToken()
@@ -23,4 +26,4 @@ const start = (props: Omit<PageProps, "synod">) => {
   else hydrateRoot(main, page)
 }
 
-Object.assign(globalThis, probes, { signIn, start })
+Object.assign(globalThis, probes, { signIn, start, statuses })

@@ -76,9 +76,9 @@ it("the page bundles no Effect", () => {
 })
 
 it("StrictMode closes nothing, and a skipped query asks only when it is wanted", async () => {
-  const { errors, front, tab } = await openBoards(newBoard())
+  const { errors, tab } = await openBoards(newBoard())
   await reads(tab, "#optional", "skipped")
-  expect(front.dials).toEqual([...new Set(front.dials)])
+  expect(await tab.evaluate("statuses.slice(statuses.indexOf('connected')).join()")).not.toMatch(/idle|closed/)
   await tab.click("#optional")
   await reads(tab, "#optional", "0")
   await tab.click("#optional")
@@ -115,6 +115,14 @@ it("a list loads more, and stays on the page while the connection is down", asyn
   await shows(tab, board, "f e d c b a")
   await reads(tab, "#status", "connected")
   expect(await listsOf(tab, board)).toEqual(["?", "e d c", "e d c b a", "f e d c b a"])
+})
+
+it("a renewed token of the same user changes nothing on the page", async () => {
+  const board = newBoard()
+  const { tab } = await openBoards(board)
+  await tab.evaluate("signIn('ada')")
+  expect(await add(tab, board, "a")).toEqual([1])
+  expect(await listsOf(tab, board)).toEqual(["?", "", "a"])
 })
 
 it("another user finds nothing of the last, and signing out fails the queries", async () => {

@@ -1,6 +1,3 @@
-/** @jsxRuntime automatic */
-/** @jsxImportSource react */
-/** @jsxImportSourceTypes @types/react */
 /** A page with every hook, in StrictMode. It notes each state that it has drawn. */
 // @ts-types="@types/react"
 import { Component, type ReactNode, StrictMode, Suspense, useLayoutEffect, useState } from "react"
@@ -19,7 +16,11 @@ import type * as App from "./board.ts"
 
 export type Synod = Client<typeof App>
 
-export const tokenOf = (user: string): string => `${user}.${btoa(JSON.stringify({ sub: user })).replaceAll("=", "")}.`
+let tokens = 0
+
+/** Each is another, and has the form of a JSON Web Token. */
+export const tokenOf = (user: string): string =>
+  `${user}.${btoa(JSON.stringify({ sub: user })).replaceAll("=", "")}.${tokens++}`
 
 export const firstPage = { limit: 3 }
 
