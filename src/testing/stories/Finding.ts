@@ -18,7 +18,7 @@ import { pathTo, type World } from "./world/World.ts"
 const lines = Schema.Array(Schema.String)
 
 export const Finding = Schema.Struct({
-  kind: Schema.Literals(["invariant", "defect", "endless"]),
+  kind: Schema.Literals(["invariant", "rest", "defect", "endless"]),
   /** The name of the invariant, or the handler at fault. */
   name: Schema.String,
   what: Schema.String,

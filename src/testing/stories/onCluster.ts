@@ -40,6 +40,15 @@ const textOf = ({ actor, id, kind, lane, payload, procedure, provided }: Outbox.
 
 const textsOf = ({ rows, waiting }: Contents) => [...rows.map(textOfRow), ...waiting.map(({ entry }) => textOf(entry))]
 
+/** A state whose entries do not wait for the story's time. */
+const dueBy = (state: State, dueMs: number): State => {
+  const { outbox } = state.system
+  const early = [...outbox].filter((entry) => entry.dueMs !== null && entry.dueMs >= startMs)
+  return early.length === 0
+    ? state
+    : withSystem(state, { outbox: Table.setMany(outbox, early.map((one) => ({ ...one, dueMs }))) })
+}
+
 /** Stands between the nodes and the handlers of a program. */
 class Director {
   /** The step that is being taken. */
@@ -49,6 +58,8 @@ class Director {
   released: Waiting | undefined
   /** The latest state of each type of actor, as its leader has seen it. */
   readonly states = new Map<string, State>()
+  /** The service's time of the run that is under way. It does not follow the date. */
+  #serviceMs = 0
   readonly #clock = VirtualClock.make({
     monotonicMs: () => this.nowMs,
     wallMs: () => this.nowMs,
@@ -83,15 +94,11 @@ class Director {
 
   /** Runs a handler at the story's time. What it sends is then due by that time, and must be due by the service's. */
   #inStory(call: Call, handle: (call: Call) => Body<readonly [State]>): Effect.Effect<readonly [State]> {
-    return Effect.flatMap(Clock.currentTimeMillis, (dueMs) => {
+    return Clock.clockWith((clock) => {
+      if (clock !== this.#clock) this.#serviceMs = clock.currentTimeMillisUnsafe()
       const handled = Effect.suspend(() => effectOf(handle({ ...call, dateMs: this.nowMs })))
-      return Effect.map(Effect.provideService(handled, Clock.Clock, this.#clock), ([state, ...rest]) => {
-        const early = [...state.system.outbox].filter((one) =>
-          one.dueMs !== null && one.dueMs >= startMs && dueMs < startMs
-        )
-        const outbox = Table.setMany(state.system.outbox, early.map((one) => ({ ...one, dueMs })))
-        return [early.length === 0 ? state : withSystem(state, { outbox }), ...rest]
-      })
+      const timed = Effect.provideService(handled, Clock.Clock, this.#clock)
+      return Effect.map(timed, ([state, ...rest]) => [dueBy(state, this.#serviceMs), ...rest])
     })
   }
 }
@@ -164,7 +171,7 @@ export const differenceOnCluster = (rules: Rules, world: World): Effect.Effect<s
   return Effect.gen(function* () {
     let skippedMs = 0
     for (at of pathTo(world)) {
-      yield* TestCluster.skip(at.nowMs - skippedMs)
+      if (at.nowMs > skippedMs) yield* TestCluster.skip(at.nowMs - skippedMs)
       skippedMs = director.nowMs = at.nowMs
       director.chance.reset(at.last.seed)
       yield* take(director, rules, at)

@@ -6,7 +6,7 @@
 import { Effect } from "effect"
 import { checkOptions } from "../../internal/options.ts"
 import { problemWithProgram, type Program } from "./Program.ts"
-import { replay } from "./search/shrink.ts"
+import { replay } from "./search/rest.ts"
 import type { Story } from "./Step.ts"
 import { storyInWords } from "./telling/words.ts"
 import { Rules, trapped } from "./world/Rules.ts"

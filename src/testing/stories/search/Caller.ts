@@ -37,7 +37,7 @@ const names = ["a", "b", "c", "d", "e", "f"]
 const lowered = (leaves: ReadonlyArray<Seen>, unnamed: string): ReadonlyArray<Seen> =>
   leaves.map(([leaf, field]) => [leaf, (field || unnamed).toLowerCase()])
 
-/** A user has the name of a key, so that he can be that actor's owner. */
+/** A user has the name of a key, so that an actor can belong to that user. */
 const named = ({ service }: Samples["inputs"][number], user: Schema.JsonObject, place: number): Schema.JsonObject => {
   const admits = (json: Schema.Json) => typeof service.provided.decode(Object(json)) !== "string"
   return Object(tamed(user, () => [names[place] ?? "z", place + 1], admits))
@@ -82,16 +82,19 @@ const areAlike = (one: string, other: string): boolean =>
 /** Larger numbers are reused only under their own name, since sums and products of them would overflow. */
 const isSmall = (leaf: Leaf): boolean => typeof leaf === "string" || Math.abs(leaf) <= 100_000
 
+const maxRefusals = 10_000
+
 const isoDate = /^[-+]?\d{4,6}-\d\d-\d\dT.*Z$/
 
 const dateField = /(date|deadline|until|time|[a-z]At|^at$|ends|expires|due)/
 
-/** Whether the Schema of a procedure takes a value in a field. A refusal is slow, so it is remembered. */
+/** The values that the Schema of a procedure has refused, with their fields. A refusal is slow, so it is remembered. */
 const refusals = memoize((_: Offer) => new Set<string>())
 
 /** The clients of one run. Each run has its own mix of procedures and values, since one may undo what a bug in another needs. */
 export class Caller {
   readonly #dice: Dice
+  readonly #tags: ReadonlySet<unknown>
   /** Each offer as often as its weight says. */
   readonly #mix: ReadonlyArray<Offer>
   /** How many names and numbers are in use. */
@@ -102,7 +105,9 @@ export class Caller {
   readonly #seen: Array<Seen> = []
   readonly #calls: Array<Call> = []
 
-  constructor(offers: ReadonlyArray<Offer>, from: World, dice: Dice) {
+  /** A text among `tags` is reused only under its own name, since a status is no key. */
+  constructor(offers: ReadonlyArray<Offer>, tags: ReadonlySet<unknown>, from: World, dice: Dice) {
+    this.#tags = tags
     this.#dice = dice
     const kept = dice.isDrawn(0.5) ? offers : dice.shuffled(offers).slice(0, 2 + dice.below(offers.length))
     this.#mix = kept.flatMap((offer) =>
@@ -180,7 +185,7 @@ export class Caller {
           filled = changed
           break
         }
-        if (leavesOf(part).length === 1 || typeof value === "string") refused.add(trial)
+        if (typeof value === "string" && refused.size < maxRefusals) refused.add(trial)
       }
     }
     return filled
@@ -199,7 +204,8 @@ export class Caller {
     const ofType = (all: ReadonlyArray<Seen>) => all.filter(([leaf]) => typeof leaf === typeof drawn)
     const alike = (all: ReadonlyArray<Seen>) =>
       ofType(all).filter(([, name]) => areAlike(name, field)).map(([leaf]) => leaf)
-    const any = (all: ReadonlyArray<Seen>) => ofType(all).map(([leaf]) => leaf).filter(isSmall)
+    const any = (all: ReadonlyArray<Seen>) =>
+      ofType(all).map(([leaf]) => leaf).filter((leaf) => isSmall(leaf) && !this.#tags.has(leaf))
     const plain = typeof drawn === "string" ? names.slice(0, this.#width) : this.#numbers
     if (dice.isDrawn(this.#likelihoods.odd)) {
       const odd = typeof drawn === "string" ? [`new-${depth}`] : [0, -1, dice.spread(1, 100_000)]

@@ -9,7 +9,7 @@ import { Corpus } from "../../search/Corpus.ts"
 import { foldValue } from "../../search/Digest.ts"
 import { type Call, kindOf, type Step } from "../Step.ts"
 import { Chance } from "../world/Chance.ts"
-import { nextTimers, type Rules } from "../world/Rules.ts"
+import { firing, nextTimers, type Rules } from "../world/Rules.ts"
 import { changesOf, contents, pathTo, type Reached, storyOf, type World } from "../world/World.ts"
 import { Caller, type Offer } from "./Caller.ts"
 import { Novelty } from "./Novelty.ts"
@@ -18,8 +18,8 @@ import { settle, takeAny } from "./rest.ts"
 /** The most steps before a world from which runs begin, and the most worlds of each kind to keep. */
 const [maxDepth, maxKept] = [120, 15_000]
 
-/** How many calls are drawn until one has an effect. */
-const maxTries = 6
+/** How many calls are drawn until one has an effect, and how many steps a run takes at least after a new one. */
+const [maxTries, stepsAfterNews] = [6, 8]
 
 const [second, minute, hour, day] = [1000, 60_000, 3_600_000, 86_400_000]
 
@@ -100,7 +100,7 @@ export class Guided {
   run(): World {
     const dice = this.#dice
     let world = this.#drawStart()
-    const caller = new Caller(this.#offers, world, dice)
+    const caller = new Caller(this.#offers, this.#novelty.tags, world, dice)
     const script = [...this.#drawScript()]
     let habits = drawHabits(dice)
     for (let left = dice.oneOf(6, 12, 25, 50) + 3 * script.length; left > 0 && world.problem === undefined; left--) {
@@ -108,7 +108,8 @@ export class Guided {
       const next = this.#step(world, habits, caller, script)
       if (next === undefined) continue
       caller.learn(next)
-      this.#note(next)
+      // A run that has just come somewhere new goes on from there.
+      if (this.#note(next)) left = Math.max(left, stepsAfterNews)
       world = next
     }
     const settled = settle(this.#rules, world)
@@ -139,14 +140,17 @@ export class Guided {
   #step(world: World, { isHeld, weights }: Habits, caller: Caller, script: Array<Call>): Reached | undefined {
     const [rules, dice] = [this.#rules, this.#dice]
     const { faults, usual } = rules.ofJobs(world)
+    const [going, timers] = [[...rules.messages(world), ...usual], nextTimers(world).map(firing)]
+    const untried = dice.shuffled([...going, ...faults, ...timers]).find((step) => this.#novelty.isUntried(world, step))
+    if (untried !== undefined && dice.isDrawn(0.5)) return rules.take(world, untried)
     const among = (all: ReadonlyArray<Step>, weight: number) => {
       const steps = all.filter((step) => !isHeld(step))
       return [weight * Math.min(steps.length, 2), () => takeAny(rules, world, steps, dice)] as const
     }
     const choices = [
-      among([...rules.messages(world), ...usual], 1),
+      among(going, 1),
       among(faults, weights.fault),
-      among(rules.timers(world), weights.timer),
+      among(timers, weights.timer),
       [weights.wait, () => rules.take(world, this.#drawWait(world))],
       [weights.call, () => this.#follow(world, script) ?? this.#call(world, caller)],
     ] as const
@@ -190,12 +194,13 @@ export class Guided {
     }
   }
 
-  #note(world: Reached): void {
+  /** Returns whether the step has reached something new at its actor. */
+  #note(world: Reached): boolean {
     this.steps++
     this.#onStep(world)
-    if (world.depth > maxDepth || world.problem !== undefined) return
-    const { local, whole } = this.#novelty.signaturesOf(world)
-    if (this.#local.size < maxKept) { for (const signature of local) this.#local.reached(signature, () => world) }
+    if (world.depth > maxDepth || world.problem !== undefined) return false
+    const { local, whole } = this.#novelty.note(world)
     if (this.#whole.size < maxKept) this.#whole.reached(whole, () => world)
+    return this.#local.size < maxKept && local.map((one) => this.#local.reached(one, () => world))[0] === true
   }
 }

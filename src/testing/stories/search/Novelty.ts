@@ -6,11 +6,12 @@
  */
 import { Number, Schema, SchemaAST } from "effect"
 import { memoize } from "effect/Function"
+import { propsOf } from "../../../replicated/machine/service/annotations.ts"
 import { reachableFrom } from "../../../replicated/machine/service/schemaParts.ts"
 import type { Services } from "../../../serve/services.ts"
 import { isArray } from "../../../trace/words.ts"
 import { foldNumber, foldValue } from "../../search/Digest.ts"
-import { kindOf, nameOf, placeOf } from "../Step.ts"
+import { kindOf, nameOf, placeOf, type Step } from "../Step.ts"
 import type { Row, Waiting } from "../world/Contents.ts"
 import { contents, type Reached, type World } from "../world/World.ts"
 
@@ -24,30 +25,33 @@ const ofBag = (digests: ReadonlyArray<number>): number => {
   return Number.sumAll(counts.entries().map(([digest, count]) => foldNumber(foldNumber(1, digest), few(count)))) | 0
 }
 
-/** The texts that a Schema names, as the values of a status. */
-const tagsOf = ({ state, rpcs }: Services[number]): ReadonlyArray<unknown> =>
-  [state, ...rpcs.requests.values().map((rpc) => Reflect.get(rpc, "payloadSchema"))]
-    .flatMap((
-      schema: Schema.Top,
-    ) => [
-      ...reachableFrom(Schema.toCodecJson(schema).ast),
-      ...reachableFrom(SchemaAST.toEncoded(Schema.toCodecJson(schema).ast)),
-    ])
+/** The texts that the Schemas of a service name, such as the values of a status. */
+const tagsOf = ({ rpcs, state }: Services[number]): ReadonlyArray<unknown> =>
+  [state, ...rpcs.requests.values().map((rpc) => propsOf(rpc).payloadSchema)]
+    .flatMap((schema) => [...reachableFrom(SchemaAST.toEncoded(Schema.toCodecJson(schema).ast))])
     .flatMap((part) => SchemaAST.isLiteral(part) ? [part.literal] : [])
 
 /** The shapes of the rows of each actor, and of the work that waits for it or comes from it. */
 type Shapes = ReadonlyMap<string, { readonly rows: number; readonly waiting: number }>
 
 export class Novelty {
-  readonly #tags: ReadonlySet<unknown>
+  /** The texts that the Schemas name. */
+  readonly tags: ReadonlySet<unknown>
+  readonly #tried = new Set<number>()
 
   constructor(services: Services) {
-    this.#tags = new Set(["", ...services.flatMap(tagsOf)])
+    this.tags = new Set(["", ...services.flatMap(tagsOf)])
   }
 
-  /** What a step has reached: at its own actor, and in the whole world. */
-  signaturesOf(world: Reached): { readonly local: ReadonlyArray<number>; readonly whole: number } {
+  /** Whether no such step has been taken at an actor of this shape. */
+  isUntried(world: World, step: Step): boolean {
+    return !this.#tried.has(this.#trialOf(world, step))
+  }
+
+  /** Notes a step, and returns what it has reached: at its own actor, and in the whole world. The first is its own change. */
+  note(world: Reached): { readonly local: ReadonlyArray<number>; readonly whole: number } {
     const { before, event, step } = world.last
+    this.#tried.add(this.#trialOf(before, step))
     const [earlier, shapes, place] = [this.#shapesOf(before), this.#shapesOf(world), placeOf(step)]
     const actor = place && nameOf(place)
     const [was, is] = actor === undefined ? [] : [earlier.get(actor), shapes.get(actor)]
@@ -58,6 +62,12 @@ export class Novelty {
       local: local.map((parts, index) => foldValue(index, parts)),
       whole: ofBag(Array.from(shapes.values(), (shape) => foldValue(0, shape))),
     }
+  }
+
+  #trialOf(world: World, step: Step): number {
+    const place = placeOf(step)
+    const result = "result" in step && step.result !== undefined ? this.#shapeOf(step.result, () => 0) : 0
+    return foldValue(result, [kindOf(step), place && this.#shapesOf(world).get(nameOf(place))?.rows])
   }
 
   readonly #shapesOf: (world: World) => Shapes = memoize((world: World) => {
@@ -95,7 +105,7 @@ export class Novelty {
 
   #shapeOf(json: Schema.Json, ofNumber: (number: number) => number): number {
     if (typeof json === "number") return ofNumber(json)
-    if (typeof json === "string") return this.#tags.has(json) ? foldValue(0, json) : 4
+    if (typeof json === "string") return this.tags.has(json) ? foldValue(0, json) : 4
     if (json === null || typeof json === "boolean") return foldValue(0, json)
     if (isArray(json)) return ofBag(json.map((element) => this.#shapeOf(element, ofNumber)))
     return Object.values(json).reduce((shape: number, field) => foldNumber(shape, this.#shapeOf(field, ofNumber)), 5)

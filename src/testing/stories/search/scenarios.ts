@@ -9,7 +9,7 @@ import type { Scenarios } from "../Program.ts"
 import { type Outcome, runAlone } from "../world/alone.ts"
 import { Chance } from "../world/Chance.ts"
 import { admit, callOf } from "../world/requests.ts"
-import { nextTimers, type Rules } from "../world/Rules.ts"
+import { firing, nextTimers, type Rules } from "../world/Rules.ts"
 import type { World } from "../world/World.ts"
 import { drain } from "./rest.ts"
 
@@ -31,8 +31,8 @@ const obstacleIn = (outcome: Outcome): string | undefined => {
 const sleep = (rules: Rules, from: World, untilMs: number, dice: Dice): World => {
   let world = from
   for (let fired = 0; fired < maxTimers && world.problem === undefined; fired++) {
-    const [[first], [step]] = [nextTimers(world), rules.timers(world)]
-    const next = step && (first?.entry.dateMs ?? Infinity) <= untilMs ? rules.take(world, step) : undefined
+    const due = nextTimers(world).find(({ entry: { dateMs } }) => dateMs !== null && dateMs <= untilMs)
+    const next = due && rules.take(world, firing(due))
     if (next === undefined) break
     world = drain(rules, next, dice)
   }

@@ -1,99 +1,116 @@
 /**
- * Replays a story, and shrinks one that has a problem.
+ * Shrinks the story of a world that has a problem.
  *
  * @module
  */
-import { Number, Record, type Schema } from "effect"
+import { Array as Arr, Number, Record, type Schema } from "effect"
 import { type Leaf, leavesOf, mapLeaves } from "../../campaign/services/randomCalls.ts"
-import { type Address, nameOf, placeOf, type Step, type Story } from "../Step.ts"
+import { type Address, nameOf, placeOf, type Step } from "../Step.ts"
 import type { Rules } from "../world/Rules.ts"
-import { storyOf, type World } from "../world/World.ts"
-import { maxChain, settle } from "./rest.ts"
-
-/** Takes those steps of a story that are possible, and comes to rest. It stops at the first problem. */
-export const replay = (rules: Rules, { seed, steps }: Story, chainLimit: number = maxChain): World => {
-  let world = rules.start(seed)
-  for (const step of steps) if (world.problem === undefined) world = rules.take(world, step) ?? world
-  return settle(rules, world, chainLimit)
-}
-
-/** A trial takes a shorter chain for an endless one. */
-const quickChain = 200
+import { pathTo, type Reached, storyOf, type World } from "../world/World.ts"
+import { type Patience, replay, settle } from "./rest.ts"
 
 /** The most stories to try. */
 const maxTrials = 3000
 
-type Steps = ReadonlyArray<Step>
+/** A step to try, and the world to which it has led before. */
+interface Line {
+  readonly step: Step
+  readonly earlier: Reached
+}
 
-/** The steps without a stretch of them, without all at one actor, or without two. Large cuts come first. */
-function* cuts(steps: Steps): Generator<Steps> {
-  for (let length = steps.length >> 1; length >= 1; length >>= 1) {
-    for (let from = steps.length - length; from > -length; from -= length) {
-      yield steps.toSpliced(Math.max(0, from), length)
+type Lines = ReadonlyArray<Line>
+
+/** The lines without a stretch of them, without all at one actor, or without two. Large cuts come first. */
+function* cuts(lines: Lines): Generator<Lines> {
+  const actorOf = ({ step }: Line) => nameOf(placeOf(step) ?? ["", null])
+  for (const actor of new Set(lines.map(actorOf))) yield lines.filter((line) => actorOf(line) !== actor)
+  for (let length = lines.length >> 1; length >= 1; length >>= 1) {
+    for (let end = lines.length; end > 0; end -= length) {
+      yield [...lines.slice(0, Math.max(0, end - length)), ...lines.slice(end)]
     }
   }
-  const actorOf = (step: Step) => nameOf(placeOf(step) ?? ["", null])
-  for (const actor of new Set(steps.map(actorOf))) yield steps.filter((step) => actorOf(step) !== actor)
-  for (let second = 1; second < steps.length && steps.length <= 30; second++) {
-    for (let first = 0; first < second; first++) yield steps.toSpliced(second, 1).toSpliced(first, 1)
+  for (let second = 1; second < lines.length && lines.length <= 20; second++) {
+    for (let first = 0; first < second; first++) yield lines.toSpliced(second, 1).toSpliced(first, 1)
   }
 }
 
-/** The steps with one value in place of another, in all keys and payloads. */
-const replaced = (steps: Steps, old: Leaf, value: Leaf): Steps => {
-  const inJson = (json: Schema.Json) => mapLeaves(json, (leaf) => leaf === old ? value : leaf)
+/** A step with other values in its keys, its payload and its caller. */
+const replaced = (step: Step, values: ReadonlyMap<Leaf, Leaf>): Step => {
+  if (values.size === 0 || step._tag === "Wait") return step
+  const inJson = (json: Schema.Json) => mapLeaves(json, (leaf) => values.get(leaf) ?? leaf)
   const inKey = ([type, key]: Address): Address => [type, inJson(key)]
-  return steps.map((step) => {
-    if (step._tag === "Call") {
-      const caller = step.caller && { caller: Record.map(step.caller, inJson) }
-      return { ...step, to: inKey(step.to), payload: inJson(step.payload), ...caller }
-    }
-    if (step._tag === "Message") return { ...step, from: inKey(step.from), to: inKey(step.to) }
-    return step._tag === "Wait" ? step : { ...step, of: inKey(step.of) }
-  })
+  if (step._tag === "Message") return { ...step, from: inKey(step.from), to: inKey(step.to) }
+  if (step._tag !== "Call") return { ...step, of: inKey(step.of) }
+  const caller = step.caller && { caller: Record.map(step.caller, inJson) }
+  return { ...step, to: inKey(step.to), payload: inJson(step.payload), ...caller }
 }
 
-const leavesIn = (steps: Steps): ReadonlyArray<Leaf> =>
-  steps.flatMap((step) => step._tag === "Call" ? leavesOf([step.to[1], step.payload, step.caller ?? null]) : []).map((
-    [leaf],
-  ) => leaf)
+const leavesIn = (steps: ReadonlyArray<Step>): ReadonlyArray<Leaf> =>
+  steps.flatMap((step) => step._tag === "Call" ? leavesOf([step.to[1], step.payload, step.caller ?? null]) : [])
+    .map(([leaf]) => leaf)
 
 const plainValues: ReadonlyArray<Leaf> = ["a", "b", "c", 1, 2, 3, 10, 100]
 
 const rankOf = (leaf: Leaf): number => plainValues.includes(leaf) ? plainValues.indexOf(leaf) : plainValues.length
 
-/** The steps with plainer values. */
-function* plainer(steps: Steps): Generator<Steps> {
-  for (const old of new Set(leavesIn(steps))) {
-    for (const value of plainValues.slice(0, rankOf(old))) {
-      if (typeof value === typeof old) yield replaced(steps, old, value)
+/** How far the values of some calls are from the plainest ones. */
+export const oddnessOf = (steps: ReadonlyArray<Step>): number => Number.sumAll(leavesIn(steps).map(rankOf))
+
+/** The lines with a plainer value in place of another. */
+function* plainer(lines: Lines): Generator<Lines> {
+  for (const old of new Set(leavesIn(lines.map(({ step }) => step)))) {
+    for (const value of plainValues.slice(0, rankOf(old)).filter((value) => typeof value === typeof old)) {
+      yield lines.map(({ earlier, step }) => ({ earlier, step: replaced(step, new Map([[old, value]])) }))
     }
   }
 }
 
-/** How far the values of some calls are from the plainest ones. */
-export const oddnessOf = (steps: Steps): number => Number.sumAll(leavesIn(steps).map(rankOf))
-
 /** Fewer steps count most, and then plainer values. */
-const isSimpler = (one: Steps, other: Steps): boolean =>
-  one.length === other.length ? oddnessOf(one) < oddnessOf(other) : one.length < other.length
+const isSimpler = (one: World, other: World): boolean =>
+  one.depth === other.depth ? oddnessOf(storyOf(one).steps) < oddnessOf(storyOf(other).steps) : one.depth < other.depth
+
+const textsAnswered = ({ last: { event } }: Reached): ReadonlyArray<Leaf> =>
+  event._tag === "Called" && event.exit._tag === "Success"
+    ? leavesOf(event.exit.value).map(([leaf]) => leaf).filter((leaf) => typeof leaf === "string")
+    : []
+
+/** Takes the steps that are possible. If a call returns another id than before, later steps use that. */
+const follow = (rules: Rules, start: World, lines: Lines): World => {
+  const ids = new Map<Leaf, Leaf>()
+  let world = start
+  for (const { earlier, step } of lines) {
+    if (world.problem !== undefined) break
+    const isAsBefore = earlier.last.before === world && earlier.last.step === step && earlier.problem === undefined
+    const next = isAsBefore ? earlier : rules.take(world, replaced(step, ids))
+    if (next === undefined) continue
+    for (const [old, id] of Arr.zip(textsAnswered(earlier), textsAnswered(next))) if (old !== id) ids.set(old, id)
+    world = next
+  }
+  return world
+}
+
+/** A trial waits only as long as its kind of problem needs, and less than a proof would. */
+const patienceFor = ({ depth, problem }: World): Patience => {
+  if (problem?.kind === "endless") return { chain: 100, timers: 0 }
+  return problem?.kind === "rest" ? { chain: 100, timers: 30 } : { chain: depth, timers: 0 }
+}
 
 /** A world with the same problem, and a story from which no step can be left out. */
 export const shrink = (rules: Rules, found: World): World => {
   const isSame = ({ problem }: World) => problem?.kind === found.problem?.kind && problem?.name === found.problem?.name
-  let [least, trials] = [found, 0]
-  const improve = (candidates: (steps: Steps) => Iterable<Steps>): boolean => {
-    const { seed, steps } = storyOf(least)
-    for (const tried of candidates(steps)) {
+  const start = pathTo(found)[0]?.last.before ?? found
+  const better: Array<World> = []
+  let trials = 0
+  const improve = (candidates: (lines: Lines) => Iterable<Lines>): boolean => {
+    const least = better.at(-1) ?? found
+    for (const lines of candidates(pathTo(least).map((earlier) => ({ step: earlier.last.step, earlier })))) {
       if (trials++ >= maxTrials) break
-      const quick = replay(rules, { seed, steps: tried }, quickChain)
-      if (!isSame(quick) || !isSimpler(storyOf(quick).steps, steps)) continue
-      if (quick.problem?.kind === "endless" && !isSame(replay(rules, storyOf(quick)))) continue
-      least = quick
-      return true
+      const world = settle(rules, follow(rules, start, lines), patienceFor(least))
+      if (isSame(world) && isSimpler(world, least)) return better.push(world) > 0
     }
     return false
   }
   while (improve(cuts) || improve(plainer));
-  return least
+  return better.findLast((world) => isSame(replay(rules, storyOf(world)))) ?? found
 }

@@ -36,7 +36,7 @@ export const importsOf = ({ program: { invariants = [], standIns = [] } }: Rules
 ]
 
 const titleOf = ({ kind, name }: Problem): string =>
-  ({ invariant: name, defect: `${name} does not die`, endless: "all work comes to an end" })[kind]
+  ({ invariant: name, rest: name, defect: `${name} does not die`, endless: "all work comes to an end" })[kind]
 
 /** The source of the test. `module` is the path from which it imports the program. */
 export const testOf = (rules: Rules, world: World, problem: Problem, module: string): string => {

@@ -25,7 +25,8 @@ const isEmpty = (json: Schema.Json): boolean => json === null || words(json) ===
 const withValue = (name: string, json: Schema.Json): string => isEmpty(json) ? name : `${name} ${short(json)}`
 
 /** Such as `Order("a")`. */
-export const actorInWords = ([type, key]: Address): string => key === null ? type : `${type}(${short(key)})`
+export const actorInWords = ([type, key]: Address): string =>
+  key === null ? type : `${type}(${(typeof key === "object" ? Object.values(key) : [key]).map(short).join(", ")})`
 
 const callerInWords = (caller: Schema.JsonObject = {}): string =>
   Object.keys(caller).length === 0 ? "" : ` as ${Object.values(caller).map(short).join(", ")}`
@@ -125,6 +126,24 @@ const additionInWords = (waiting: Waiting, nowMs: number): string => {
   return `sends ${waitingInWords(waiting)} to ${actorInWords(to)}${later}`
 }
 
+/** The timers and jobs that the last step has taken out of an outbox before their turn. */
+const cancelledBy = (world: Reached): ReadonlyArray<Waiting> => {
+  const { before, event } = world.last
+  const laneOf = ({ entry: { id, kind, lane }, from }: Waiting) => JSON.stringify([from, kind, lane, id])
+  const left = new Set(contents(world).waiting.map(laneOf))
+  return contents(before).waiting.filter((one) => one.entry.kind === "timer" || one.entry.kind === "job")
+    .filter((one) => !left.has(laneOf(one)) && !(event._tag === "Delivered" && one === event.waiting))
+}
+
+const cancellationInWords = (waiting: Waiting): string =>
+  `cancels ${
+    waiting.entry.kind === "job" ? waitingInWords(waiting) : `the timer ${JSON.stringify(waiting.entry.lane)}`
+  }`
+
+/** An actor without a state begins with its first row, which says enough. */
+const isTold = ([before, after]: Change): boolean =>
+  before !== undefined || after.table !== states || !isEmpty(after.json)
+
 const effectsOf = (world: Reached): ReadonlyArray<string> => {
   const { event } = world.last
   if (event._tag !== "Called" && event._tag !== "Delivered") return []
@@ -134,7 +153,8 @@ const effectsOf = (world: Reached): ReadonlyArray<string> => {
   const answer = event._tag === "Called" ? exitInWords(event.exit) : undefined
   const effects = [
     ...event._tag === "Called" && event.isRepeat ? ["its key is known"] : [],
-    ...changesOf(world).map((change) => changeInWords(change, here)),
+    ...changesOf(world).filter(isTold).map((change) => changeInWords(change, here)),
+    ...cancelledBy(world).map(cancellationInWords),
     ...addedBy(world).map((one) => additionInWords(one, world.nowMs)),
     ...answer === undefined ? [] : [answer],
   ]

@@ -60,6 +60,9 @@ export const nextTimers = (world: World): ReadonlyArray<Waiting> => {
   return Array.from(Map.groupBy(dated, ({ from }) => nameOf(from)).values(), ([first]) => first ?? violated("no timer"))
 }
 
+/** The step that fires one of `nextTimers`. */
+export const firing = ({ entry: { procedure }, from }: Waiting): Step => ({ _tag: "Timer", of: from, procedure })
+
 /** The jobs that can run, each with the part of a step that names it. */
 const readyJobs = (world: World): ReadonlyArray<readonly [Waiting, Omit<OfJob, "_tag">]> => {
   const ready = heads(world, "job").toSorted((a, b) => a.entry.number - b.entry.number)
@@ -121,11 +124,6 @@ export class Rules {
       .map(({ entry: { procedure }, from, to }) => ({ _tag: "Message", from, to, procedure }))
   }
 
-  /** The steps that fire a timer, the earliest first. */
-  timers(world: World): ReadonlyArray<Step> {
-    return nextTimers(world).map(({ entry: { procedure }, from }) => ({ _tag: "Timer", of: from, procedure }))
-  }
-
   /** The steps of jobs: those by which they go on as they should, and those by which something goes wrong. */
   ofJobs(world: World): { readonly usual: ReadonlyArray<Step>; readonly faults: ReadonlyArray<Step> } {
     const [usual, faults]: [Array<Step>, Array<Step>] = [[], []]
@@ -182,7 +180,7 @@ export class Rules {
   /** The first invariant that is broken if nothing waits any more in this world. */
   problemAtRest({ versions }: World): Problem | undefined {
     const problem = this.#broken(versions, ({ isAtRest }) => isAtRest === true)
-    return problem && { ...problem, what: `at rest, ${problem.what}` }
+    return problem && { ...problem, kind: "rest", what: `at rest, ${problem.what}` }
   }
 
   #broken(versions: ReadonlyArray<Version>, applies: (invariant: Invariant) => boolean): Problem | undefined {

@@ -59,7 +59,8 @@ export type Event =
 
 /** What is wrong with a program. */
 export interface Problem {
-  readonly kind: "invariant" | "defect" | "endless"
+  /** A broken invariant, one that is broken at rest, a handler that dies, or work that never ends. */
+  readonly kind: "invariant" | "rest" | "defect" | "endless"
   /** The name of the invariant, or the handler at fault. Problems that agree in this are the same. */
   readonly name: string
   readonly what: string
