@@ -226,5 +226,5 @@ export const shopWith = (bug?: Bug) => {
     ),
   ]
   const services = [CartServer, StockServer, LedgerServer, PointsServer]
-  return { services, invariants, runJobs: ["Charge", "Remind", "Reward"], Charge, Declined }
+  return { services, invariants, runJobs: ["Charge", "Remind", "Reward"] }
 }

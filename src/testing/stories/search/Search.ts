@@ -88,9 +88,9 @@ export class Search {
     })`
     const unreached = this.rules.program.services.filter(isOfActors).flatMap(({ name, rpcs }) =>
       rpcs.requests.keys().filter((tag) => !/^[_~]/.test(tag)).map((tag) => `${name}.${tag}`).toArray()
-    ).filter((name) => !this.#reached.has(name) && this.#offers.some((one) => one.procedure.fullName === name))
+    ).filter((name) => !this.#reached.has(name))
     const notJudged = [
-      ...unreached.map((name) => `${name}, which has never succeeded: write a scenario that leads there`),
+      ...unreached.map((name) => `${name}, which has never succeeded; a scenario can lead there`),
       ...this.#setAside.values().map((name) => `what an operator does with ${name}, which can fail and be set aside`),
       ...this.rules.jobs.gaps.entries().map(([job, { _tag, why }]) =>
         _tag === "Outside"
