@@ -49,22 +49,21 @@ const begin = (job: ActorsJob) => {
 
 const indented = (lines: ReadonlyArray<string>): ReadonlyArray<string> => lines.map((line) => line && `  ${line}`)
 
-const inWords = (
-  { imports, notes, states, story, test, what }: Finding,
-  { showsStates }: Options,
-): ReadonlyArray<string> => [
-  what,
-  ...indented(story),
-  ...showsStates ? ["The actors then hold:", ...indented(states)] : [],
-  ...notes,
-  "",
-  `This test fails until the bug is fixed. Put it beside ${basename(Self.program())}, which must export ${
-    imports.join(", ")
-  }:`,
-  "",
-  ...indented(test.split("\n")),
-  "",
-]
+const inWords = (finding: Finding, { showsStates }: Options): ReadonlyArray<string> => {
+  const program = basename(Self.program())
+  const imports = finding.imports.join(", ")
+  return [
+    finding.what,
+    ...indented(finding.story),
+    ...showsStates ? ["The actors then hold:", ...indented(finding.states)] : [],
+    ...finding.notes,
+    "",
+    `This test fails until the bug is fixed. Put it beside ${program}, which must export ${imports}:`,
+    "",
+    ...indented(finding.test.split("\n")),
+    "",
+  ]
+}
 
 /** Names a problem at once. The worker has yet to shrink it. */
 const found = Effect.fnUntraced(function* (worker: Process.Process, problem: string, options: Options) {
@@ -89,14 +88,18 @@ export const actors = Effect.fnUntraced(function* (subjects: ReadonlyArray<Subje
   if (!hasActors(tested)) return []
   const context = yield* Effect.context<Process.Spawner | Scope.Scope>()
   const job = { search: "actors", seed: options.from } as const
-  let [worker, latest]: [Process.Process?, Searched?] = []
+  let worker: Process.Process | undefined
+  let latest: Searched | undefined
   let isBusy = false
   const turn = Effect.gen(function* () {
-    ;[worker, latest] = worker
-      ? [worker, yield* takeTurn(worker, job)]
-      : yield* Effect.provideContext(begin(job), context)
-    isBusy = latest.problem !== undefined
-    return latest.problem === undefined ? latest.reached : yield* found(worker, latest.problem, options)
+    const [own, report] = worker === undefined
+      ? yield* Effect.provideContext(begin(job), context)
+      : [worker, yield* takeTurn(worker, job)] as const
+    worker = own
+    latest = report
+    if (report.problem !== undefined) return yield* found(own, report.problem, options)
+    isBusy = false
+    return report.reached
   })
   const search: Search = {
     turnsAlone,

@@ -34,7 +34,8 @@ const turnMs = 1000
 
 /** `asked` returns when the worker may go on. */
 export const searchActors = Effect.fnUntraced(function* ({ seed }: ActorsJob, asked: Effect.Effect<unknown>) {
-  const [program, clock] = [yield* Extensions, yield* Clock.Clock]
+  const program = yield* Extensions
+  const clock = yield* Clock.Clock
   // The code of a job is made to act on the outside, so it runs only where it cannot.
   const runJobs = isSandboxed() ? [...jobsOf(program)] : []
   // A service with a workload of its own may not pass with random calls.

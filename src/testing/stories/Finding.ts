@@ -46,21 +46,25 @@ const notesOnJobs = (world: World): ReadonlyArray<string> => {
   )
 }
 
+const noteOnCluster = ({ depth }: World, difference: string | undefined): string => {
+  const steps = depth === 1 ? "this step" : `these ${counted(depth, "step")}`
+  return difference === undefined
+    ? `A test cluster has taken ${steps} too, with the same outcome.`
+    : `A test cluster has not done the same, so this may be a fault of the search: ${difference}`
+}
+
 /** Shrinks the story of a world with a problem, and repeats it on a cluster. The test imports the program from `module`. */
 export const findingOf = Effect.fnUntraced(
   function* (rules: Rules, found: World, module: string): Effect.fn.Return<Finding> {
     const world = trapped(() => shrink(rules, found))
     const problem = world.problem ?? violated("a finding has no problem")
     const difference = yield* differenceOnCluster(rules, world)
-    const ofCluster = difference === undefined
-      ? `A test cluster has taken ${
-        world.depth === 1 ? "this step" : `these ${counted(world.depth, "step")}`
-      } too, with the same outcome.`
-      : `A test cluster has not done the same, so this may be a fault of the search: ${difference}`
     return {
       ...problem,
       story: storyInWords(world),
-      notes: world.depth === 0 ? ["It is so before any call."] : [...notesOnJobs(world), ofCluster],
+      notes: world.depth === 0
+        ? ["It is so before any call."]
+        : [...notesOnJobs(world), noteOnCluster(world, difference)],
       states: statesInWords(world),
       test: testOf(rules, world, problem, module),
       imports: importsOf(rules),

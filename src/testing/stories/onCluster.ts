@@ -31,8 +31,11 @@ import { pathTo, type Reached, startMs, type World } from "./world/World.ts"
 
 type OnDue = (state: State, entry: Outbox.Entry, call: Call) => Body<readonly [State]>
 
-/** How long an entry is held back at a time, and how long the nodes may take to find it due. */
-const [holdMs, patience] = [200, "10 seconds"] as const
+/** How long an entry is held back at a time. */
+const holdMs = 200
+
+/** How long the nodes may take to find an entry due. */
+const patience = "10 seconds"
 
 /** What an entry says, without its place and its times on this cluster. */
 const textOf = ({ actor, id, kind, lane, payload, procedure, provided }: Outbox.Entry): string =>
@@ -72,6 +75,7 @@ class Director {
     if (!isOfActors(service)) return service
     // It is the service of an actor.
     const { system } = service.onDue as { readonly system: { readonly outbox: OnDue } }
+    // Synod's own procedures keep the cluster's time. A read of `_messages` shows the director the state.
     const timed = withHandlers(service, (handle, name) => (state, payload, call) => {
       if (name === "_messages") this.states.set(service.name, state as State)
       if (/^[_~]/.test(name) && !name.startsWith("_resultOf")) return handle(state, payload, call)
@@ -151,7 +155,8 @@ const compare = Effect.fnUntraced(function* (director: Director, { catalog }: Ru
   for (const [index, version] of versions.entries()) {
     const service = catalog.get(version.service.name)
     if (service === undefined || !isOfActors(service) || version === last.before.versions[index]) continue
-    const [expected, found] = [textsOf(contentsOf(version)), textsOf(yield* read(director, service))]
+    const expected = textsOf(contentsOf(version))
+    const found = textsOf(yield* read(director, service))
     if (Equal.equals(expected.toSorted(), found.toSorted())) continue
     const only = (one: ReadonlyArray<string>, other: ReadonlyArray<string>) =>
       one.filter((text) => !other.includes(text))
@@ -164,9 +169,8 @@ const compare = Effect.fnUntraced(function* (director: Director, { catalog }: Ru
 /** How the cluster departs from the story of a world; `undefined` if it does the same. */
 export const differenceOnCluster = (rules: Rules, world: World): Effect.Effect<string | undefined> => {
   const director = new Director()
-  const services = [...rules.catalog.values()].filter((one) => !builtIn.includes(one)).map((one) =>
-    director.direct(one)
-  )
+  const own = [...rules.catalog.values()].filter((service) => !builtIn.includes(service))
+  const services = own.map((service) => director.direct(service))
   let at: Reached | undefined
   return Effect.gen(function* () {
     let skippedMs = 0

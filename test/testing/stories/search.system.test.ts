@@ -56,7 +56,7 @@ it.live("raises no alarm on the correct shop, and says what it has proven and wh
     expect(found?.problem).toBeUndefined()
     const verdict = search.verdict().map((line) => line.join(": ")).join("\n")
     expect(verdict).toMatch(/^proven: .*stock is left or sold\nproven: .*every order of up to \d/)
-    expect(verdict).toMatch(/^notJudged: .*the job Charge \(it uses a promise\)/m)
+    expect(verdict).toMatch(/^notJudged: .*the job Charge, because it uses a promise/m)
   }))
 
 it.live("a cluster repeats drawn runs with every kind of step, but no timer that is early", () =>

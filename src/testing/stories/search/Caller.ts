@@ -15,6 +15,7 @@ import { type Address, type Call, nameOf } from "../Step.ts"
 import { fieldOf, type Row, type Waiting } from "../world/Contents.ts"
 import { tamed } from "../world/Jobs.ts"
 import { changesOf, contents, pathTo, type Reached, type World } from "../world/World.ts"
+import { pick, pickFrom } from "./picks.ts"
 
 /** A value, and the name under which it was seen, in lower case. */
 type Seen = readonly [leaf: Leaf, field: string]
@@ -82,7 +83,22 @@ const areAlike = (one: string, other: string): boolean =>
 /** Larger numbers are reused only under their own name, since sums and products of them would overflow. */
 const isSmall = (leaf: Leaf): boolean => typeof leaf === "string" || Math.abs(leaf) <= 100_000
 
+/** The most refused values to remember for a procedure. */
 const maxRefusals = 10_000
+
+/** How many values are tried for a field, before it keeps the one of its sample. */
+const maxTries = 6
+
+const likelihoods = {
+  /** A call goes to an actor that exists, or that a message is about to reach. */
+  knownActor: 0.7,
+  /** The values of a call that has failed are used again. */
+  learnsFromFailure: 0.2,
+  /** A number in a field with the name of a date is a date. */
+  date: 0.6,
+  /** A number is one more or one less than the one that was chosen. */
+  offByOne: 0.1,
+}
 
 const isoDate = /^[-+]?\d{4,6}-\d\d-\d\dT.*Z$/
 
@@ -101,7 +117,7 @@ export class Caller {
   readonly #width: number
   readonly #numbers: ReadonlyArray<number>
   /** How likely a value is unusual, and a call repeats an earlier one. */
-  readonly #likelihoods: Readonly<Record<"odd" | "repeat", number>>
+  readonly #habits: Readonly<Record<"odd" | "repeat", number>>
   readonly #seen: Array<Seen> = []
   readonly #calls: Array<Call> = []
 
@@ -115,7 +131,7 @@ export class Caller {
     )
     this.#width = dice.oneOf(1, 2, 2, 3)
     this.#numbers = dice.oneOf([1], [1, 2], [1, 2, 3], [1, 2, 5, 10], [1, 10, 50, 100], [10, 100, 1000, 10_000])
-    this.#likelihoods = { odd: dice.oneOf(0, 0.03, 0.2), repeat: dice.oneOf(0.05, 0.05, 0.3) }
+    this.#habits = { odd: dice.oneOf(0, 0.03, 0.2), repeat: dice.oneOf(0.05, 0.05, 0.3) }
     for (const world of pathTo(from)) this.learn(world)
   }
 
@@ -123,24 +139,23 @@ export class Caller {
   learn(world: Reached): void {
     const { event, step } = world.last
     const hasFailed = event._tag === "Called" && event.exit._tag !== "Success"
-    if (!hasFailed || this.#dice.isDrawn(0.2)) this.#seen.push(...shownBy(world))
+    if (!hasFailed || this.#dice.isDrawn(likelihoods.learnsFromFailure)) this.#seen.push(...shownBy(world))
     if (step._tag === "Call" && changesOf(world).length > 0) this.#calls.push(step)
   }
 
   /** `undefined` if the program has nothing to call. */
   next(world: World): Call | undefined {
-    const repeated = this.#dice.isDrawn(this.#likelihoods.repeat) ? this.#pick(this.#calls) : undefined
-    const offer = this.#pick(this.#mix)
+    const repeated = this.#dice.isDrawn(this.#habits.repeat) ? pick(this.#dice, this.#calls) : undefined
+    const offer = pick(this.#dice, this.#mix)
     return repeated ?? (offer && this.#callOf(offer, world))
   }
 
   #callOf(offer: Offer, world: World): Call {
     const { rows, waiting } = contents(world)
-    const sample = this.#pick(offer.samples) ?? violated("an offer has no sample")
-    const known = [...rows.map(({ actor }) => actor), ...waiting.map(({ to }) => to)].filter(([type]) =>
-      type === offer.type
-    )
-    const existing = this.#dice.isDrawn(0.7) ? this.#pick(known) : undefined
+    const sample = pick(this.#dice, offer.samples) ?? violated("an offer has no sample")
+    const actors = [...rows.map(({ actor }) => actor), ...waiting.map(({ to }) => to)]
+    const known = actors.filter(([type]) => type === offer.type)
+    const existing = this.#dice.isDrawn(likelihoods.knownActor) ? pick(this.#dice, known) : undefined
     const withKey = (key: Schema.Json) => ({ key, payload: fieldOf(sample, "payload") })
     const key = existing?.[1] ?? this.#filled(offer, fieldOf(sample, "key"), withKey, [], world)
     const to = [offer.type, key] as const
@@ -157,10 +172,9 @@ export class Caller {
   /** Often one who has called this actor before. */
   #userOf({ users }: Offer, owner: string): Schema.JsonObject | undefined {
     if (users.length === 0) return undefined
-    const earlier = this.#calls.filter(({ to }) => nameOf(to) === owner).map(({ caller }) => caller).filter((one) =>
-      one !== undefined
-    )
-    return this.#pickFrom(earlier, users.slice(0, this.#width), this.#dice.isDrawn(0.5) ? users : [])
+    const callers = () => this.#calls.filter(({ to }) => nameOf(to) === owner).map(({ caller }) => caller)
+    const usual = () => users.slice(0, this.#width)
+    return pickFrom(this.#dice, callers, callers, usual, usual, () => users)
   }
 
   /** A part of a sample with other values, as far as the Schema allows. `own` is what its actor holds. */
@@ -175,7 +189,7 @@ export class Caller {
     let filled = part
     for (const [place, [drawn, name]] of leavesOf(part).entries()) {
       const field = (name || offer.type).toLowerCase()
-      for (let tries = 0; tries < 6; tries++) {
+      for (let tries = 0; tries < maxTries; tries++) {
         const value = this.#date(drawn, name, nowMs) ?? this.#valueOf(offer, [drawn, field], own, depth)
         const trial = `${name} ${value}`
         if (refused.has(trial)) continue
@@ -193,8 +207,8 @@ export class Caller {
 
   /** A date near the present, if the field seems to take one. */
   #date(drawn: Leaf, field: string, nowMs: number): Leaf | undefined {
-    const isDate = typeof drawn === "string" ? isoDate.test(drawn) : dateField.test(field) && this.#dice.isDrawn(0.6)
-    if (!isDate) return undefined
+    const seemsDate = typeof drawn === "string" ? isoDate.test(drawn) : dateField.test(field)
+    if (!seemsDate || (typeof drawn === "number" && !this.#dice.isDrawn(likelihoods.date))) return undefined
     const dateMs = nowMs + this.#dice.oneOf(-60_000, 60_000, 3_600_000, 3_600_000, 86_400_000)
     return typeof drawn === "string" ? new Date(dateMs).toISOString() : dateMs
   }
@@ -206,24 +220,17 @@ export class Caller {
       ofType(all).filter(([, name]) => areAlike(name, field)).map(([leaf]) => leaf)
     const any = (all: ReadonlyArray<Seen>) =>
       ofType(all).map(([leaf]) => leaf).filter((leaf) => isSmall(leaf) && !this.#tags.has(leaf))
-    const plain = typeof drawn === "string" ? names.slice(0, this.#width) : this.#numbers
-    if (dice.isDrawn(this.#likelihoods.odd)) {
-      const odd = typeof drawn === "string" ? [`new-${depth}`] : [0, -1, dice.spread(1, 100_000)]
-      return this.#pickFrom(odd, alike(bounds)) ?? drawn
+    if (dice.isDrawn(this.#habits.odd)) {
+      const odd = () => typeof drawn === "string" ? [`new-${depth}`] : [0, -1, dice.spread(1, 100_000)]
+      return pickFrom<Leaf>(dice, odd, () => alike(bounds)) ?? drawn
     }
     const recent = this.#seen.slice(-dice.oneOf(8, 40, 400))
-    const [held, shown] = [alike(own), alike(recent)]
-    const value = this.#pickFrom(held, held, held, shown, shown, plain, plain, plain, any(own), any(recent)) ?? drawn
-    return typeof value === "number" && dice.isDrawn(0.1) ? value + dice.oneOf(-1, 1) : value
-  }
-
-  #pick<A>(all: ReadonlyArray<A>): A | undefined {
-    return all[this.#dice.below(all.length)]
-  }
-
-  /** Picks a list that is not empty, and then one of its elements. */
-  #pickFrom<A>(...lists: ReadonlyArray<ReadonlyArray<A>>): A | undefined {
-    const list = this.#pick(lists.filter(({ length }) => length > 0))
-    return list && this.#pick(list)
+    const plain = () => typeof drawn === "string" ? names.slice(0, this.#width) : this.#numbers
+    const held = () => alike(own)
+    const shown = () => alike(recent)
+    // A source counts as often as it is listed.
+    const sources = [held, held, held, shown, shown, plain, plain, plain, () => any(own), () => any(recent)]
+    const value = pickFrom<Leaf>(dice, ...sources) ?? drawn
+    return typeof value === "number" && dice.isDrawn(likelihoods.offByOne) ? value + dice.oneOf(-1, 1) : value
   }
 }

@@ -8,7 +8,7 @@ import { violated } from "../../../internal/invariant.ts"
 import { mapLeaves } from "../../campaign/services/randomCalls.ts"
 import { type Call, kindOf, type Step } from "../Step.ts"
 import { textOfRow, textOfWaiting } from "../world/Contents.ts"
-import { firing, nextTimers, type Rules } from "../world/Rules.ts"
+import { dateOf, firing, nextTimers, type Rules } from "../world/Rules.ts"
 import { contents, type World } from "../world/World.ts"
 import { isQuiet, settle } from "./rest.ts"
 import { oddnessOf } from "./shrink.ts"
@@ -97,7 +97,7 @@ export class Exhaustive {
     const { faults, usual } = rules.ofJobs(world)
     const mayRepeat = world.attempts.values().every(({ number }) => number < bounds.attempts)
     const ofJobs = [...usual, ...faults].filter(({ _tag }) => _tag !== "JobAgain" || mayRepeat)
-    const waits = nextTimers(world).map(({ entry }): Step => ({ _tag: "Wait", ms: (entry.dateMs ?? 0) - world.nowMs }))
+    const waits = nextTimers(world).map((timer): Step => ({ _tag: "Wait", ms: dateOf(timer) - world.nowMs }))
     return [
       ...rules.messages(world),
       ...ofJobs,

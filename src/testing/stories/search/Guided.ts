@@ -3,25 +3,57 @@
  *
  * @module
  */
+import { Duration } from "effect"
 import { leavesOf, mapLeaves } from "../../campaign/services/randomCalls.ts"
 import { Dice } from "../../faults/Dice.ts"
 import { Corpus } from "../../search/Corpus.ts"
 import { foldValue } from "../../search/Digest.ts"
 import { type Call, kindOf, type Step } from "../Step.ts"
 import { Chance } from "../world/Chance.ts"
-import { firing, nextTimers, type Rules } from "../world/Rules.ts"
+import { dateOf, firing, nextTimers, type Rules } from "../world/Rules.ts"
 import { changesOf, contents, pathTo, type Reached, storyOf, type World } from "../world/World.ts"
 import { Caller, type Offer } from "./Caller.ts"
 import { Novelty } from "./Novelty.ts"
+import { pick, pickByWeight } from "./picks.ts"
 import { settle, takeAny } from "./rest.ts"
 
-/** The most steps before a world from which runs begin, and the most worlds of each kind to keep. */
-const [maxDepth, maxKept] = [120, 15_000]
+/** No run begins at a world that is deeper than this. */
+const maxDepth = 120
 
-/** How many calls are drawn until one has an effect, and how many steps a run takes at least after a new one. */
-const [maxTries, stepsAfterNews] = [6, 8]
+/** The most worlds in each corpus. */
+const maxKept = 15_000
 
-const [second, minute, hour, day] = [1000, 60_000, 3_600_000, 86_400_000]
+/** How many calls are drawn until one has an effect. */
+const maxTries = 6
+
+/** How many steps a run takes at least after it has come somewhere new. */
+const stepsAfterNews = 8
+
+const likelihoods = {
+  /** A run begins without any data. */
+  emptyStart: 0.15,
+  /** It begins within a scenario. */
+  startInScenario: 0.2,
+  /** It begins at a world that was new at one actor, and not only as a whole. */
+  localStart: 0.7,
+  /** It begins a few steps earlier, since a race may need another order of those. */
+  earlierStart: 0.25,
+  /** It makes the calls of a scenario again, or else those of an earlier run. */
+  scenarioScript: 0.3,
+  runScript: 0.25,
+  /** It draws a call although its script has more. */
+  leavesScript: 0.15,
+  /** It drops a call of its script that has no effect yet. */
+  dropsCall: 0.3,
+  /** It changes its habits before a step. */
+  newHabits: 0.08,
+  /** It takes a step that no run has tried at such an actor, if there is one. */
+  untriedStep: 0.5,
+  /** A wait is measured by a timer. */
+  waitForTimer: 0.6,
+}
+
+const otherWaits = ["1 second", "1 minute", "20 minutes", "2 hours", "1 day", "40 days"] as const
 
 /** How one run chooses its steps. */
 interface Habits {
@@ -32,7 +64,8 @@ interface Habits {
 }
 
 const drawHabits = (dice: Dice): Habits => {
-  const [salt, share] = [dice.below(2 ** 30), dice.oneOf(0, 0, 2, 4)]
+  const salt = dice.below(2 ** 30)
+  const heldTenths = dice.oneOf(0, 0, 2, 4)
   return {
     weights: {
       call: dice.oneOf(0.1, 0.4, 1, 2),
@@ -40,20 +73,21 @@ const drawHabits = (dice: Dice): Habits => {
       wait: dice.oneOf(0, 0.03, 0.2),
       fault: dice.oneOf(0, 0.2, 1),
     },
-    isHeld: (step) => (foldValue(salt, kindOf(step)) >>> 0) % 10 < share,
+    isHeld: (step) => (foldValue(salt, kindOf(step)) >>> 0) % 10 < heldTenths,
   }
 }
 
 /** Whether the last step has changed a row, or any waiting work. */
 export const hasEffect = (world: Reached): boolean => {
-  const [was, is] = [contents(world.last.before).waiting, contents(world).waiting]
+  const was = contents(world.last.before).waiting
+  const is = contents(world).waiting
   return changesOf(world).length > 0 || was.length !== is.length || was.some((one, index) => one !== is[index])
 }
 
 /** The same calls with one name in place of another, as a second customer would make them. */
 const renamed = (calls: ReadonlyArray<Call>, dice: Dice): ReadonlyArray<Call> => {
   const texts = calls.flatMap(({ to: [, key] }) => leavesOf(key)).filter(([leaf]) => typeof leaf === "string")
-  const [old] = texts[dice.below(texts.length)] ?? []
+  const [old] = pick(dice, texts) ?? []
   const name = dice.oneOf("a", "b", "c")
   const rename = (leaf: string | number) => leaf === old ? name : leaf
   const isInPayloads = dice.isDrawn(0.5)
@@ -104,11 +138,10 @@ export class Guided {
     const script = [...this.#drawScript()]
     let habits = drawHabits(dice)
     for (let left = dice.oneOf(6, 12, 25, 50) + 3 * script.length; left > 0 && world.problem === undefined; left--) {
-      if (dice.isDrawn(0.08)) habits = drawHabits(dice)
+      if (dice.isDrawn(likelihoods.newHabits)) habits = drawHabits(dice)
       const next = this.#step(world, habits, caller, script)
       if (next === undefined) continue
       caller.learn(next)
-      // A run that has just come somewhere new goes on from there.
       if (this.#note(next)) left = Math.max(left, stepsAfterNews)
       world = next
     }
@@ -119,66 +152,63 @@ export class Guided {
 
   #drawStart(): World {
     const dice = this.#dice
-    if (this.#local.size === 0 || dice.isDrawn(0.15)) return this.#rules.start(dice.below(1000))
-    const example = dice.isDrawn(0.2) ? this.#examples[dice.below(this.#examples.length)] : undefined
-    const world = example ?? (dice.isDrawn(0.7) ? this.#local : this.#whole).pick(dice)
-    // A race may need another order of the last few steps.
-    const back = example ? dice.below(world.depth) : dice.isDrawn(0.25) ? dice.below(6) : 0
-    return pathTo(world, world.depth - back - 1)[0] ?? world
+    if (this.#local.size === 0 || dice.isDrawn(likelihoods.emptyStart)) return this.#rules.start(dice.below(1000))
+    const example = dice.isDrawn(likelihoods.startInScenario) ? pick(dice, this.#examples) : undefined
+    if (example !== undefined) return pick(dice, pathTo(example)) ?? example
+    const world = (dice.isDrawn(likelihoods.localStart) ? this.#local : this.#whole).pick(dice)
+    return dice.isDrawn(likelihoods.earlierStart) ? pick(dice, pathTo(world, world.depth - 6)) ?? world : world
   }
 
   /** Calls that have led somewhere before, for a run to make again. */
   #drawScript(): ReadonlyArray<Call> {
     const dice = this.#dice
-    if (this.#local.size === 0 || !dice.isDrawn(this.#examples.length > 0 ? 0.5 : 0.25)) return []
-    const example = dice.isDrawn(0.6) ? this.#examples[dice.below(this.#examples.length)] : undefined
-    const calls = storyOf(example ?? this.#local.pick(dice)).steps.filter((step) => step._tag === "Call")
-    const part = calls.slice(dice.isDrawn(0.5) ? 0 : dice.below(calls.length))
-    return dice.isDrawn(0.5) ? renamed(part, dice) : part
+    const example = dice.isDrawn(likelihoods.scenarioScript) ? pick(dice, this.#examples) : undefined
+    const followsRun = this.#local.size > 0 && dice.isDrawn(likelihoods.runScript)
+    const model = example ?? (followsRun ? this.#local.pick(dice) : undefined)
+    if (model === undefined) return []
+    const calls = storyOf(model).steps.filter((step) => step._tag === "Call")
+    const part = calls.slice(dice.oneOf(0, dice.below(calls.length)))
+    return dice.oneOf(part, renamed(part, dice))
   }
 
   #step(world: World, { isHeld, weights }: Habits, caller: Caller, script: Array<Call>): Reached | undefined {
-    const [rules, dice] = [this.#rules, this.#dice]
+    const rules = this.#rules
+    const dice = this.#dice
     const { faults, usual } = rules.ofJobs(world)
-    const [going, timers] = [[...rules.messages(world), ...usual], nextTimers(world).map(firing)]
-    const untried = dice.shuffled([...going, ...faults, ...timers]).find((step) => this.#novelty.isUntried(world, step))
-    if (untried !== undefined && dice.isDrawn(0.5)) return rules.take(world, untried)
+    const going = [...rules.messages(world), ...usual]
+    const timers = nextTimers(world).map(firing)
+    const untried = pick(dice, [...going, ...faults, ...timers].filter((step) => this.#novelty.isUntried(world, step)))
+    if (untried !== undefined && dice.isDrawn(likelihoods.untriedStep)) return rules.take(world, untried)
     const among = (all: ReadonlyArray<Step>, weight: number) => {
       const steps = all.filter((step) => !isHeld(step))
       return [weight * Math.min(steps.length, 2), () => takeAny(rules, world, steps, dice)] as const
     }
-    const choices = [
+    const take = pickByWeight(dice, [
       among(going, 1),
       among(faults, weights.fault),
       among(timers, weights.timer),
-      [weights.wait, () => rules.take(world, this.#drawWait(world))],
+      [weights.wait, () => rules.take(world, { _tag: "Wait", ms: this.#drawWaitMs(world) })],
       [weights.call, () => this.#follow(world, script) ?? this.#call(world, caller)],
-    ] as const
-    let drawn = choices.reduce((sum, [weight]) => sum + weight, 0) * dice.below(2 ** 20) / 2 ** 20
-    return choices.find(([weight]) => (drawn -= weight) < 0)?.[1]()
+    ])
+    return take?.()
   }
 
-  /** Mostly until a timer is due, or nearly so. */
-  #drawWait(world: World): Step {
+  /** Mostly until a timer is due, a little longer, or half as long. */
+  #drawWaitMs(world: World): number {
     const dice = this.#dice
-    const dates = nextTimers(world).flatMap(({ entry: { dateMs } }) =>
-      dateMs !== null && dateMs > world.nowMs ? [dateMs] : []
-    )
-    const dateMs = dice.isDrawn(0.6) ? dates[dice.below(dates.length)] : undefined
-    if (dateMs === undefined) {
-      return { _tag: "Wait", ms: dice.oneOf(second, minute, 20 * minute, 2 * hour, day, 40 * day) }
-    }
-    const leftMs = dateMs - world.nowMs
-    return { _tag: "Wait", ms: dice.oneOf(leftMs, leftMs + second, Math.ceil(leftMs / 2)) }
+    const waits = nextTimers(world).map((timer) => dateOf(timer) - world.nowMs).filter((ms) => ms > 0)
+    const leftMs = dice.isDrawn(likelihoods.waitForTimer) ? pick(dice, waits) : undefined
+    if (leftMs === undefined) return Duration.toMillis(dice.oneOf(...otherWaits))
+    return dice.oneOf(leftMs, leftMs + 1000, Math.ceil(leftMs / 2))
   }
 
   /** A call of the script that comes too early mostly keeps its place. */
   #follow(world: World, script: Array<Call>): Reached | undefined {
     const [call] = script
-    if (call === undefined || this.#dice.isDrawn(0.15)) return undefined
+    if (call === undefined || this.#dice.isDrawn(likelihoods.leavesScript)) return undefined
     const next = this.#rules.take(world, call)
     const isKept = next !== undefined && (next.problem !== undefined || hasEffect(next))
-    if (isKept || this.#dice.isDrawn(0.3)) script.shift()
+    if (isKept || this.#dice.isDrawn(likelihoods.dropsCall)) script.shift()
     return isKept ? next : undefined
   }
 
@@ -201,6 +231,8 @@ export class Guided {
     if (world.depth > maxDepth || world.problem !== undefined) return false
     const { local, whole } = this.#novelty.note(world)
     if (this.#whole.size < maxKept) this.#whole.reached(whole, () => world)
-    return this.#local.size < maxKept && local.map((one) => this.#local.reached(one, () => world))[0] === true
+    if (this.#local.size >= maxKept) return false
+    const [isNew = false] = local.map((signature) => this.#local.reached(signature, () => world))
+    return isNew
   }
 }

@@ -26,10 +26,11 @@ const ofBag = (digests: ReadonlyArray<number>): number => {
 }
 
 /** The texts that the Schemas of a service name, such as the values of a status. */
-const tagsOf = ({ rpcs, state }: Services[number]): ReadonlyArray<unknown> =>
-  [state, ...rpcs.requests.values().map((rpc) => propsOf(rpc).payloadSchema)]
-    .flatMap((schema) => [...reachableFrom(SchemaAST.toEncoded(Schema.toCodecJson(schema).ast))])
-    .flatMap((part) => SchemaAST.isLiteral(part) ? [part.literal] : [])
+const tagsOf = ({ rpcs, state }: Services[number]): ReadonlyArray<unknown> => {
+  const schemas = [state, ...rpcs.requests.values().map((rpc) => propsOf(rpc).payloadSchema)]
+  const parts = schemas.flatMap((schema) => [...reachableFrom(SchemaAST.toEncoded(Schema.toCodecJson(schema).ast))])
+  return parts.filter(SchemaAST.isLiteral).map(({ literal }) => literal)
+}
 
 /** The shapes of the rows of each actor, and of the work that waits for it or comes from it. */
 type Shapes = ReadonlyMap<string, { readonly rows: number; readonly waiting: number }>
@@ -52,9 +53,11 @@ export class Novelty {
   note(world: Reached): { readonly local: ReadonlyArray<number>; readonly whole: number } {
     const { before, event, step } = world.last
     this.#tried.add(this.#trialOf(before, step))
-    const [earlier, shapes, place] = [this.#shapesOf(before), this.#shapesOf(world), placeOf(step)]
+    const shapes = this.#shapesOf(world)
+    const place = placeOf(step)
     const actor = place && nameOf(place)
-    const [was, is] = actor === undefined ? [] : [earlier.get(actor), shapes.get(actor)]
+    const was = actor === undefined ? undefined : this.#shapesOf(before).get(actor)
+    const is = actor === undefined ? undefined : shapes.get(actor)
     const sender = step._tag === "Message" ? shapes.get(nameOf(step.from))?.rows : undefined
     const kind = foldValue(0, [kindOf(step), event._tag === "Called" && event.exit._tag])
     const local = [[kind, was?.rows, is?.rows], [kind, is?.rows, sender], [is?.rows, is?.waiting]]
@@ -73,7 +76,8 @@ export class Novelty {
   readonly #shapesOf: (world: World) => Shapes = memoize((world: World) => {
     const { rows, waiting } = contents(world)
     const ends = waiting.flatMap((one) => this.#endsOf(one, (one.entry.dateMs ?? Infinity) <= world.nowMs))
-    const [rowsOf, endsOf] = [Map.groupBy(rows, ({ owner }) => owner), Map.groupBy(ends, ([actor]) => actor)]
+    const rowsOf = Map.groupBy(rows, ({ owner }) => owner)
+    const endsOf = Map.groupBy(ends, ([actor]) => actor)
     const shapeOf = (actor: string) => ({
       rows: ofBag(rowsOf.get(actor)?.map(this.#ofRow) ?? []),
       waiting: ofBag(endsOf.get(actor)?.map(([, shape]) => shape) ?? []),

@@ -21,13 +21,20 @@ export interface Patience {
 
 const full: Patience = { chain: 1000, timers: 1000 }
 
-/** How many timers fire if the invariants hold meanwhile, and how many in a row may change no row. */
-const [usualTimers, maxIdleTimers] = [6, 40]
+/** How many timers fire if the invariants hold meanwhile. */
+const usualTimers = 6
 
+/** If so many timers in a row change no row, later ones are taken to do the same. */
+const maxIdleTimers = 40
+
+/** The longest wait between two timers: 30 days. */
 const maxWaitMs = 30 * 24 * 3_600_000
 
-/** The attempts after which a job that keeps failing is given up, and the steps of endless work that a story shows. */
-const [maxAttempts, shownSteps] = [5, 6]
+/** A job that keeps failing is given up after so many attempts. */
+const maxAttempts = 5
+
+/** How many steps of endless work a story shows. */
+export const shownSteps = 6
 
 const isWork = ({ entry: { kind } }: { readonly entry: Outbox.Entry }): boolean => kind === "message" || kind === "job"
 
@@ -100,8 +107,23 @@ const fireNext = (rules: Rules, world: World, fired: number): Reached | undefine
 const waitsForOperator = (world: World): boolean =>
   contents(world).waiting.some(({ entry }) => entry.kind === "failed" && Outbox.isOfJob(entry))
 
-const hasChangedRows = (world: World, since: World): boolean =>
-  pathTo(world, since.depth).some((one) => changesOf(one).length > 0)
+const hasTimers = (world: World): boolean => contents(world).waiting.some(({ entry }) => entry.dateMs !== null)
+
+/** Whether the latest timers before a world have changed no row. `quiet` has the world before each of them. */
+const isIdle = (world: World, quiet: ReadonlyArray<World>): boolean => {
+  const since = quiet.at(-maxIdleTimers)
+  return since !== undefined && pathTo(world, since.depth).every((one) => changesOf(one).length === 0)
+}
+
+const isOfSingleTimer = ({ last: { event, step } }: Reached): boolean =>
+  step._tag === "Timer" && event._tag === "Delivered" && event.waiting.entry.everyMs === undefined
+
+/** The world at which the story ends, of those in which an invariant has stayed broken. It has the first few single timers. */
+const endOfStory = (broken: ReadonlyArray<World>): World | undefined => {
+  const isTold = (world: World, before: World | undefined) =>
+    before === undefined || pathTo(world, before.depth).some(isOfSingleTimer)
+  return broken.filter((world, index) => isTold(world, broken[index - 1])).slice(0, usualTimers).at(-1)
+}
 
 /**
  * The world at rest, or the first one with a problem. An invariant at rest counts as broken only if no later timer mends it.
@@ -110,26 +132,16 @@ const hasChangedRows = (world: World, since: World): boolean =>
 export const settle = (rules: Rules, from: World, patience: Patience = full): World => {
   const dice = new Dice(new Chance(from.seed))
   let world = drain(rules, from, dice, patience.chain)
-  /** The world since which an invariant has stayed broken. The first few single timers are still part of its story. */
-  let broken: World | undefined
-  let [singles, singlesTold] = [0, 0]
-  for (let [fired, idle] = [0, 0]; world.problem === undefined && isQuiet(world) && !waitsForOperator(world); fired++) {
+  let broken: ReadonlyArray<World> = []
+  for (let fired = 0; world.problem === undefined && isQuiet(world) && !waitsForOperator(world); fired++) {
     const problem = rules.problemAtRest(world)
-    const isAsBefore = broken?.problem?.name === problem?.name && (singles === singlesTold || singles > usualTimers)
-    singlesTold = singles
-    broken = problem && (isAsBefore ? broken : { ...world, problem })
-    if (contents(world).waiting.every(({ entry }) => entry.dateMs === null)) {
-      return problem ? { ...world, problem } : world
-    }
-    if (broken === undefined && fired >= usualTimers) return world
-    if (idle >= maxIdleTimers || fired >= patience.timers) return broken ?? world
+    const judged = problem === undefined ? world : { ...world, problem }
+    if (!hasTimers(world) || (problem === undefined && fired >= usualTimers)) return judged
+    broken = problem === undefined ? [] : [...broken.filter((one) => one.problem?.name === problem.name), judged]
+    if (fired >= patience.timers || isIdle(world, broken)) return endOfStory(broken) ?? world
     const next = fireNext(rules, world, fired)
-    if (next === undefined) return world
-    const { event } = next.last
-    if (event._tag === "Delivered" && event.waiting.entry.everyMs === undefined) singles++
-    const drained = drain(rules, next, dice, patience.chain)
-    idle = hasChangedRows(drained, world) ? 0 : idle + 1
-    world = drained
+    if (next === undefined) break
+    world = drain(rules, next, dice, patience.chain)
   }
   return world
 }

@@ -22,6 +22,9 @@ export interface Played {
 /** The most timers that fire on time during one sleep. Later ones are late. */
 const maxTimers = 50
 
+/** The results of jobs are drawn, and a scenario may need other ones. So it gets several seeds. */
+const seeds = 8
+
 const obstacleIn = (outcome: Outcome): string | undefined => {
   if ("why" in outcome) return outcome.why
   if (outcome._tag === "Stopped" || Exit.isSuccess(outcome.exit)) return undefined
@@ -39,7 +42,7 @@ const sleep = (rules: Rules, from: World, untilMs: number, dice: Dice): World =>
   return world.problem ? world : rules.take(world, { _tag: "Wait", ms: untilMs - world.nowMs }) ?? world
 }
 
-export const play = (rules: Rules, scenario: Scenarios[string], seed: number): Played => {
+const playWith = (rules: Rules, scenario: Scenarios[string], seed: number): Played => {
   const dice = new Dice(new Chance(seed))
   let world = rules.start(seed)
   let refusal: string | undefined
@@ -60,4 +63,13 @@ export const play = (rules: Rules, scenario: Scenarios[string], seed: number): P
     },
   })
   return { world, obstacle: refusal ?? obstacleIn(outcome) }
+}
+
+/** The first way through a scenario that reaches its end, or a problem. */
+export const play = (rules: Rules, scenario: Scenarios[string]): Played => {
+  let played = playWith(rules, scenario, 0)
+  for (let seed = 1; seed < seeds && played.obstacle !== undefined && played.world.problem === undefined; seed++) {
+    played = playWith(rules, scenario, seed)
+  }
+  return played
 }

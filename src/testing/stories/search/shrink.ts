@@ -8,7 +8,7 @@ import { type Leaf, leavesOf, mapLeaves } from "../../campaign/services/randomCa
 import { type Address, nameOf, placeOf, type Step } from "../Step.ts"
 import type { Rules } from "../world/Rules.ts"
 import { pathTo, type Reached, storyOf, type World } from "../world/World.ts"
-import { type Patience, replay, settle } from "./rest.ts"
+import { type Patience, replay, settle, shownSteps } from "./rest.ts"
 
 /** The most stories to try. */
 const maxTrials = 3000
@@ -46,9 +46,11 @@ const replaced = (step: Step, values: ReadonlyMap<Leaf, Leaf>): Step => {
   return { ...step, to: inKey(step.to), payload: inJson(step.payload), ...caller }
 }
 
+const valuesOf = (step: Step): Schema.Json =>
+  step._tag === "Call" ? [step.to[1], step.payload, step.caller ?? null] : null
+
 const leavesIn = (steps: ReadonlyArray<Step>): ReadonlyArray<Leaf> =>
-  steps.flatMap((step) => step._tag === "Call" ? leavesOf([step.to[1], step.payload, step.caller ?? null]) : [])
-    .map(([leaf]) => leaf)
+  leavesOf(steps.map(valuesOf)).map(([leaf]) => leaf)
 
 const plainValues: ReadonlyArray<Leaf> = ["a", "b", "c", 1, 2, 3, 10, 100]
 
@@ -90,6 +92,12 @@ const follow = (rules: Rules, start: World, lines: Lines): World => {
   return world
 }
 
+/** The story of endless work ends with some steps of its loop, which each trial adds again. */
+const linesOf = (world: World): Lines => {
+  const path = world.problem?.kind === "endless" ? pathTo(world).slice(0, -shownSteps) : pathTo(world)
+  return path.map((earlier) => ({ step: earlier.last.step, earlier }))
+}
+
 /** A trial waits only as long as its kind of problem needs, and less than a proof would. */
 const patienceFor = ({ depth, problem }: World): Patience => {
   if (problem?.kind === "endless") return { chain: 100, timers: 0 }
@@ -100,17 +108,17 @@ const patienceFor = ({ depth, problem }: World): Patience => {
 export const shrink = (rules: Rules, found: World): World => {
   const isSame = ({ problem }: World) => problem?.kind === found.problem?.kind && problem?.name === found.problem?.name
   const start = pathTo(found)[0]?.last.before ?? found
-  const better: Array<World> = []
   let trials = 0
-  const improve = (candidates: (lines: Lines) => Iterable<Lines>): boolean => {
-    const least = better.at(-1) ?? found
-    for (const lines of candidates(pathTo(least).map((earlier) => ({ step: earlier.last.step, earlier })))) {
+  const simplerThan = (least: World, candidates: (lines: Lines) => Iterable<Lines>): World | undefined => {
+    for (const lines of candidates(linesOf(least))) {
       if (trials++ >= maxTrials) break
       const world = settle(rules, follow(rules, start, lines), patienceFor(least))
-      if (isSame(world) && isSimpler(world, least)) return better.push(world) > 0
+      if (isSame(world) && isSimpler(world, least)) return world
     }
-    return false
   }
-  while (improve(cuts) || improve(plainer));
+  const improve = (least: World) => simplerThan(least, cuts) ?? simplerThan(least, plainer)
+  const better: Array<World> = []
+  for (let world = improve(found); world !== undefined; world = improve(world)) better.push(world)
+  // A trial has less patience than a replay.
   return better.findLast((world) => isSame(replay(rules, storyOf(world)))) ?? found
 }

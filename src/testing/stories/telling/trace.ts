@@ -94,7 +94,8 @@ class Drawing {
   }
 
   #addChange(world: Reached, owner: string, self: string): void {
-    const [at, state] = [this.#at, stateOf(world, owner)]
+    const at = this.#at
+    const state = stateOf(world, owner)
     this.events.push(
       this.#described.has(owner)
         ? { _tag: "Changed", at, self, changes: diff(stateOf(world.last.before, owner), state) }

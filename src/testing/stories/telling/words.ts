@@ -68,7 +68,8 @@ export const exitInWords = (exit: Exit): string | undefined => {
 
 const deliveryInWords = (waiting: Waiting): string => {
   const { entry: { kind, lane }, from, to } = waiting
-  const [sender, what] = [actorInWords(from), waitingInWords(waiting)]
+  const sender = actorInWords(from)
+  const what = waitingInWords(waiting)
   if (kind === "timer") return `the timer ${JSON.stringify(lane)} of ${sender} fires ${what}`
   if (kind === "scheduled") return `${sender} sends its dated message ${what} to ${actorInWords(to)}`
   if (jobIn(waiting) !== undefined) return `${sender} gets ${what}`

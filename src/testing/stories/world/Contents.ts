@@ -57,6 +57,8 @@ export const fieldOf = (json: Schema.Json, name: string): Schema.Json => {
   return field === undefined ? violated(`${JSON.stringify(json)} has no field "${name}"`) : field
 }
 
+export const idOfJob = ({ entry }: Waiting): string => entry.id ?? violated("a job has no id")
+
 const waitingOf = (type: string, entry: Outbox.Entry): Waiting => {
   const from = [type, JSON.parse(entry.actor)] as const
   const json: Schema.Json = JSON.parse(entry.payload)
@@ -77,7 +79,8 @@ const readerOfActors = (service: Compiled, keys: ActorKeys): (state: State) => C
       const json = fieldOf(fieldOf(service.state.encode(withTable(empty, table, alone)), table), "0")
       const actor = [service.name, keys.inOrder(row.actor)] as const
       const parts = Arr.ensure(Table.keyOf(alone, row))
-      const [id, key] = [JSON.stringify([service.name, table, parts]), parts.slice(keys.partsOf(row.actor).length)]
+      const id = JSON.stringify([service.name, table, parts])
+      const key = parts.slice(keys.partsOf(row.actor).length)
       return { actor, owner: nameOf(actor), table, id, key, json: Struct.omit(Object(json), ["actor"]) }
     })
     const rowsOf = memoize((rows: SharedTable) => Array.from(rows, rowOf))

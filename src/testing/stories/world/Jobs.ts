@@ -15,7 +15,7 @@ import { type Leaf, leavesOf, mapLeaves } from "../../campaign/services/randomCa
 import { foldValue } from "../../search/Digest.ts"
 import type { Program } from "../Program.ts"
 import { type Outcome, runAlone } from "./alone.ts"
-import { fieldOf, type Waiting } from "./Contents.ts"
+import { fieldOf, idOfJob, type Waiting } from "./Contents.ts"
 import { admit, type Admitted, type Catalog } from "./requests.ts"
 import type { Attempt } from "./World.ts"
 
@@ -40,8 +40,14 @@ export const givenUp: ReadonlyArray<Schema.Json> = [
 
 export const isSuccess = (result: Schema.Json): boolean => fieldOf(result, "_tag") === "Success"
 
-/** The most calls of an attempt, the most results to draw for a job, and the most attempts whose next step is kept. */
-const [maxCalls, maxResults, maxCached] = [64, 8, 50_000]
+/** The search does not follow an attempt beyond so many calls. */
+const maxCalls = 64
+
+/** The most successes to draw for a job, and the most failures. */
+const maxResults = 8
+
+/** A cache starts again when it has so many entries. */
+const maxCached = 50_000
 
 /** Results with different tags and flags. */
 const drawResults = Effect.fnUntraced(function* ({ result, results }: Work) {
@@ -77,8 +83,6 @@ interface Kind {
   readonly hasStandIn: boolean
   readonly drawn: ReadonlyArray<Schema.Json>
 }
-
-const idOf = ({ entry }: Waiting): string => entry.id ?? violated("a job has no id")
 
 export class Jobs {
   /** The jobs whose own code has called the cluster. */
@@ -116,7 +120,7 @@ export class Jobs {
   /** `nowMs` counts only if the attempt has made no call yet. */
   next(job: Waiting, attempt: Attempt, nowMs: number): Next {
     const { answers, beganMs = nowMs, number } = attempt
-    const key = JSON.stringify([idOf(job), attempt.job, job.entry.payload, number, beganMs, answers])
+    const key = JSON.stringify([idOfJob(job), attempt.job, job.entry.payload, number, beganMs, answers])
     return cached(this.#nexts, key, () => {
       const next = this.#run(job, attempt, beganMs)
       if ("why" in next && this.gaps.get(attempt.job)?._tag !== "Unsupported") this.gaps.set(attempt.job, next)
@@ -128,9 +132,9 @@ export class Jobs {
   /** Results that the Schemas of a job allow. Their texts are its own, as a receipt is, unless its payload has the field. */
   drawnResults(job: Waiting): ReadonlyArray<Schema.Json> {
     const { drawn, work } = this.#kindOf(job)
-    return cached(this.#results, `${work.name} ${idOf(job)} ${job.entry.payload}`, () => {
+    return cached(this.#results, `${work.name} ${idOfJob(job)} ${job.entry.payload}`, () => {
       const given = leavesOf(job.payload)
-      const text = `${work.name.toLowerCase()}-${idOf(job).slice(-6)}`
+      const text = `${work.name.toLowerCase()}-${idOfJob(job).slice(-6)}`
       const candidates = (field: string) => [...given.flatMap(([leaf, own]) => own === field ? [leaf] : []), text, 1]
       return drawn.map((one) => tamed(one, candidates, (json) => Exit.isSuccess(work.results().decode(json))))
     })
@@ -144,7 +148,8 @@ export class Jobs {
     const { run, work } = this.#kindOf(job)
     if (run === undefined) return { _tag: "Outside", why: "it has no stand-in" }
     if (answers.length >= maxCalls) return { _tag: "Unsupported", why: `an attempt makes ${maxCalls} calls or more` }
-    const [id, left] = [idOf(job), [...answers]]
+    const id = idOfJob(job)
+    const left = [...answers]
     let nowMs = beganMs
     let asked: Admitted | string | undefined
     const code = Effect.flatMap(work.payloads().decode(job.payload), (payload) => run(payload, { id, attempt: number }))

@@ -22,7 +22,7 @@ import { withTraps } from "../../simulation/RealWorldTraps.ts"
 import type { Program } from "../Program.ts"
 import { type Call, nameOf, type OfJob, placeOf, type Step } from "../Step.ts"
 import { Chance } from "./Chance.ts"
-import type { Waiting } from "./Contents.ts"
+import { idOfJob, type Waiting } from "./Contents.ts"
 import { givenUp, isSuccess, Jobs, type Next } from "./Jobs.ts"
 import { Machine, type Request, type Version } from "./Machine.ts"
 import { type Admitted, callOf, type Catalog, keysOfRequest, requestOf } from "./requests.ts"
@@ -41,10 +41,11 @@ const catalogOf = ({ invariants = [], services }: Program): Catalog => {
 }
 
 /** The call by which a job ends. */
-export const finishing = ({ entry }: Waiting, ending: Ending): Request => {
-  const id = entry.id ?? violated("a job has no id")
-  return { service: entry.service, procedure: "_finish", payload: { entry: Outbox.keyOf(entry), id, ...ending } }
-}
+export const finishing = (job: Waiting, ending: Ending): Request => ({
+  service: job.entry.service,
+  procedure: "_finish",
+  payload: { entry: Outbox.keyOf(job.entry), id: idOfJob(job), ...ending },
+})
 
 const isSame = (one: Schema.Json, other: Schema.Json): boolean => Equal.equals(one, other)
 
@@ -52,7 +53,8 @@ const isSame = (one: Schema.Json, other: Schema.Json): boolean => Equal.equals(o
 const heads = (world: World, kind: "message" | "job"): ReadonlyArray<Waiting> =>
   contents(world).waiting.filter(({ entry }) => entry.kind === kind && entry.dueMs !== null)
 
-const dateOf = ({ entry }: Waiting): number => entry.dateMs ?? Infinity
+/** When a timer or a dated message is due. */
+export const dateOf = ({ entry }: Waiting): number => entry.dateMs ?? Infinity
 
 /** The earliest timer or dated message of each actor, the earliest first. */
 export const nextTimers = (world: World): ReadonlyArray<Waiting> => {
@@ -71,10 +73,8 @@ const readyJobs = (world: World): ReadonlyArray<readonly [Waiting, Omit<OfJob, "
   )
 }
 
-const idOf = ({ entry }: Waiting): string => entry.id ?? violated("a job has no id")
-
 export const attemptAt = ({ attempts }: World, job: Waiting): Attempt =>
-  attempts.get(idOf(job)) ?? { job: job.entry.procedure, number: 1, answers: [] }
+  attempts.get(idOfJob(job)) ?? { job: job.entry.procedure, number: 1, answers: [] }
 
 /** Runs handlers so that one which reads the real clock, or draws from `Math.random`, dies. */
 export const trapped = <A>(run: () => A): A => {
@@ -126,7 +126,8 @@ export class Rules {
 
   /** The steps of jobs: those by which they go on as they should, and those by which something goes wrong. */
   ofJobs(world: World): { readonly usual: ReadonlyArray<Step>; readonly faults: ReadonlyArray<Step> } {
-    const [usual, faults]: [Array<Step>, Array<Step>] = [[], []]
+    const usual: Array<Step> = []
+    const faults: Array<Step> = []
     for (const [job, named] of readyJobs(world)) {
       const attempt = attemptAt(world, job)
       if (!this.#hasPlace(world, job, attempt)) continue
@@ -254,7 +255,7 @@ export class Rules {
     const attempt = attemptAt(world, job)
     if (!this.#hasPlace(world, job, attempt)) return undefined
     const next = this.jobs.next(job, attempt, world.nowMs)
-    const attemptsWith = (latest: Attempt) => new Map(world.attempts).set(idOf(job), latest)
+    const attemptsWith = (latest: Attempt) => new Map(world.attempts).set(idOfJob(job), latest)
     if (_tag === "JobEnd") return this.#end(world, job, next, result)
     if (_tag === "JobAgain") {
       if (!this.#mayRestart(job, attempt, next)) return undefined
@@ -279,7 +280,7 @@ export class Rules {
     this.#machine.restore(world.versions, world.nowMs)
     this.#machine.call(finishing(job, ending))
     const attempts = new Map(world.attempts)
-    attempts.delete(idOf(job))
+    attempts.delete(idOfJob(job))
     const isDrawn = !isOwn && !givenUp.some((one) => isSame(one, given))
     return { event: { _tag: "Ended", job, ending, isDrawn }, attempts }
   }

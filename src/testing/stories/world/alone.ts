@@ -100,7 +100,8 @@ export const runAlone = (
 ): Outcome => {
   let outcome: Outcome | undefined
   const end = (first: Outcome) => Effect.andThen(Effect.sync(() => outcome ??= first), Effect.never)
-  const [loop, identities] = [new Loop(host), new Chance()]
+  const loop = new Loop(host)
+  const identities = new Chance()
   const context = new Chance(host.seed).context.pipe(
     Context.add(ReplicatedClient, clientOf(host, end)),
     Context.add(Scheduler.Scheduler, loop),
