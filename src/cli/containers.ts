@@ -19,6 +19,10 @@ export interface Image {
   readonly evaluate: ReadonlyArray<string>
   /** Compose's setting `build`. */
   readonly build: string
+  /** The stages of the Dockerfile that come before the image's own. */
+  readonly stages?: string
+  /** The program's own variables, which Compose requires and passes on from `.env`. */
+  readonly variables?: ReadonlyArray<string>
 }
 
 const workdir = "/srv/synod/project"
@@ -36,6 +40,21 @@ ENV NODE_OPTIONS=--max-old-space-size-percentage=75`,
   run: ["node", ...heapFlags],
   evaluate: ["node", "--input-type=module", "--eval"],
   build: ".",
+}
+
+/** The image of such a project with a page. A stage of its own builds the page, so its tools stay out of the image. */
+export const onNodeWithPage: Image = {
+  ...onNode,
+  stages: `FROM ${onNode.base} AS page
+WORKDIR /page
+COPY package*.json *.tgz ./
+RUN if [ -e package-lock.json ]; then npm ci --no-audit --no-fund; else npm install --no-audit --no-fund; fi
+COPY . .
+RUN npm run build
+
+`,
+  install: `${onNode.install}
+COPY --from=page --chown=node /page/dist dist`,
 }
 
 const list = (words: ReadonlyArray<string>): string => `[${words.map((word) => JSON.stringify(word)).join(", ")}]`
@@ -65,8 +84,8 @@ const probe = "const ask = (scheme) => process.getBuiltinModule(scheme).get(sche
   "{ rejectUnauthorized: false }, ({ statusCode }) => process.exit(statusCode === 200 ? 0 : 1)); " +
   "ask('https').on('error', () => ask('http'))"
 
-const dockerfile = ({ base, evaluate, install, run, user }: Image): string =>
-  `FROM ${base}
+const dockerfile = ({ base, evaluate, install, run, stages = "", user }: Image): string =>
+  `${stages}FROM ${base}
 WORKDIR ${workdir}
 ${install}
 
@@ -99,7 +118,9 @@ const service = (node: string, index: number): string =>
     volumes: ["disk-${node}:/data"]
 `
 
-const compose = ({ build, run }: Image): string =>
+const required = (name: string): string => `  ${name}: \${${name}:?set it in .env, as README.md says}\n`
+
+const compose = ({ build, run, variables = [] }: Image): string =>
   `# Three nodes on one machine. README.md says how to start them.
 x-node: &node
   build: ${build}
@@ -126,7 +147,7 @@ x-settings: &settings
   SYNOD_SECRET: \${SYNOD_SECRET:?set it in .env, for example by openssl rand -hex 32}
   SYNOD_TOKEN: \${SYNOD_TOKEN:?set it in .env, for example by openssl rand -hex 32}
   SYNOD_OPERATOR_TOKEN: \${SYNOD_OPERATOR_TOKEN:?set it in .env, for example by openssl rand -hex 32}
-
+${variables.map(required).join("")}
 services:
 ${nodes.map(service).join("")}
 volumes:

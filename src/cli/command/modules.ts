@@ -37,7 +37,7 @@ export const devNode = lazy<typeof import("../dev/node.ts")>(() => import("../de
 export const explore = lazy<typeof import("../explore.ts")>(() => import("../explore.ts" satisfies string))
 export const init = Effect.andThen(
   refuseInBundle("init"),
-  lazy<typeof import("../init.ts")>(() => import("../init.ts" satisfies string)),
+  lazy<typeof import("../init/init.ts")>(() => import("../init/init.ts" satisfies string)),
 )
 export const keys = lazy<typeof import("../keys.ts")>(() => import("../keys.ts" satisfies string))
 export const lock = Effect.andThen(

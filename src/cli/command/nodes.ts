@@ -119,6 +119,14 @@ export const keysCommand = Command.make(
 
 export const initCommand = Command.make(
   "init",
-  { directory: argument("directory", "A new directory, or an empty one") },
-  ({ directory }) => runCommand(Effect.flatMap(Modules.init, ({ init }) => init(directory))),
+  {
+    template: Flag.Literals("template", ["plain", "react"]).pipe(
+      Flag.withDescription(
+        withDefaultText("With react, the project has sign-in and a live page instead of a client", "plain"),
+      ),
+      Flag.withDefault("plain"),
+    ),
+    directory: argument("directory", "A new directory, or an empty one"),
+  },
+  ({ directory, template }) => runCommand(Effect.flatMap(Modules.init, ({ init }) => init(directory, template))),
 ).pipe(Command.withDescription("Writes a small project with a service, a client and a test"))

@@ -1,0 +1,84 @@
+/// <reference lib="dom" />
+/** Where users sign in: at your OpenID Connect provider, or at the stand-in of `dev` if the nodes have none. */
+import { ErrorResponse, UserManager } from "oidc-client-ts"
+
+/** To use your provider's own library, implement this with it. */
+export interface Provider {
+  /** Returns the user's token, or `null` if nobody is signed in. With `fresh`, it must not be a stored one. */
+  readonly token: (options: { readonly fresh: boolean }) => Promise<string | null>
+  readonly signIn: () => Promise<void>
+  readonly signOut: () => Promise<void>
+}
+
+const request = async (path: string, options?: RequestInit): Promise<Response> => {
+  const response = await fetch(path, options)
+  if (!response.ok) throw new Error(`${path} has answered with the status ${response.status}`)
+  return response
+}
+
+const standIn: Provider = {
+  async token() {
+    const response = await request("/dev/token")
+    return (await response.text()) || null
+  },
+  signIn() {
+    location.assign("/dev/sign-in")
+    return Promise.resolve()
+  },
+  async signOut() {
+    await request("/dev/sign-in", { method: "POST", body: new URLSearchParams({ user: "" }) })
+  },
+}
+
+/** The provider sends the user back to this page, with a code or an error in the address. */
+const finishSignIn = async (manager: UserManager): Promise<void> => {
+  const url = new URL(location.href)
+  if (!url.searchParams.has("state")) return
+  history.replaceState(null, "", url.pathname)
+  await manager.signinCallback(url.href)
+}
+
+/** The authorization code flow with PKCE. The tokens last as long as the tab. */
+const openIdConnect = (manager: UserManager): Provider => ({
+  async token({ fresh }) {
+    const user = await manager.getUser()
+    if (user === null || !fresh) return user?.id_token ?? null
+    try {
+      return (await manager.signinSilent())?.id_token ?? null
+    } catch (error) {
+      // After any other error, the client asks again. This one means that the provider has ended the session.
+      if (!(error instanceof ErrorResponse)) throw error
+      await manager.removeUser()
+      return null
+    }
+  },
+  async signIn() {
+    // Some providers renew tokens only with this scope, and others refuse it.
+    const { scopes_supported } = await manager.metadataService.getMetadata()
+    const scope = scopes_supported?.includes("offline_access") ? "openid profile offline_access" : "openid profile"
+    await manager.signinRedirect({ scope })
+  },
+  async signOut() {
+    const user = await manager.getUser()
+    await manager.removeUser()
+    if (user?.id_token && await manager.metadataService.getEndSessionEndpoint()) {
+      await manager.signoutRedirect({ id_token_hint: user.id_token })
+    }
+  },
+})
+
+/** Asks the nodes for their provider. If the user has just come back from it without a sign-in, `onRefusal` hears why. */
+export const loadProvider = async (onRefusal: (error: unknown) => void): Promise<Provider> => {
+  const { issuer, clientId } = await (await request("/provider.json")).json()
+  if (!issuer) return standIn
+  const manager = new UserManager({
+    authority: issuer,
+    client_id: clientId,
+    redirect_uri: `${location.origin}/`,
+    post_logout_redirect_uri: `${location.origin}/`,
+    // Synod's client asks for a fresh token when it needs one.
+    automaticSilentRenew: false,
+  })
+  await finishSignIn(manager).catch(onRefusal)
+  return openIdConnect(manager)
+}

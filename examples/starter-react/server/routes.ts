@@ -1,0 +1,8 @@
+/** The routes that anybody may request: those of sign-in, and the files that Vite has built. */
+import { Layer } from "effect"
+import { HttpStaticServer } from "effect/http"
+import { signInRoutes } from "./signIn.ts"
+
+const page = HttpStaticServer.layer({ root: `${import.meta.dirname}/../dist`, spa: true })
+
+export const openRoutes = Layer.mergeAll(signInRoutes, page)
