@@ -1,68 +1,75 @@
-/** What the page and the nodes agree on. It has no handler, so the page can import it. */
-import { Context, Schema, Struct } from "effect"
-import { Rpc, RpcGroup, RpcMiddleware } from "effect/rpc"
-import { Actor, Internal, NeedsToken, ReadOnly, Table } from "@synod/synod"
+/** What the page and the nodes agree on. The page imports only its types. */
+import { Schema, Struct } from "effect"
+import { Rpc, RpcGroup } from "effect/rpc"
+import { Actor, Internal, ReadOnly, Table } from "@synod/synod"
+import { Oidc } from "@synod/synod/oidc"
 
-export class SignedOut extends Schema.TaggedError<SignedOut>()("SignedOut", {}) {}
-export class Forbidden extends Schema.TaggedError<Forbidden>()("Forbidden", {}) {}
-
-/** The name of the user who calls. */
-export class Caller extends Context.Service<Caller, string>()("Caller") {}
-export class Auth extends RpcMiddleware.Service<Auth, { provides: Caller }>()("Auth", { error: SignedOut }) {}
-
+/** The name of a team or a room. */
 export const Name = Schema.String.check(Schema.isPattern(/^[a-z0-9-]{1,24}$/))
 export const Text = Schema.NonEmptyString.check(Schema.isMaxLength(2000))
 const Minutes = Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: 525_600 }))
 
-export const Roster = Schema.Struct({ owner: Schema.String, members: Schema.Array(Name), rooms: Schema.Array(Name) })
+/** The provider chooses a user's id. Two users may have the same name, so only the id decides anything. */
+export const UserId = Schema.NonEmptyString.check(Schema.isMaxLength(255))
+export const Person = Schema.Struct({ id: UserId, name: Schema.String })
+export type Person = typeof Person.Type
+
+export const RoomKey = Schema.Struct({ team: Name, name: Name })
+export type RoomKey = typeof RoomKey.Type
+
+export const Roster = Schema.Struct({ owner: Schema.String, members: Schema.Array(Person), rooms: Schema.Array(Name) })
+export type Roster = typeof Roster.Type
+
 export const Webhook = Schema.Struct({ url: Schema.NullOr(Text), error: Schema.NullOr(Schema.String) })
+
 export const Post = Schema.Struct({
   id: Schema.Int,
   kind: Schema.Literals(["post", "edited", "mention", "reminder"]),
-  by: Name,
+  by: Person,
   text: Text,
   date: Schema.Finite,
   /** The room in which a mention was written. */
   from: Schema.optionalKey(Name),
 })
+export type Post = typeof Post.Type
+
+export class NameTaken extends Schema.TaggedError<NameTaken>()("NameTaken", {}) {}
 
 export const User = Actor.make("User", {
-  key: Name,
+  key: UserId,
   rpcs: RpcGroup.make(
-    Rpc.make("Teams", { success: Schema.Array(Name), error: Forbidden }).annotate(ReadOnly, true),
+    Rpc.make("Register"),
+    Rpc.make("Teams", { success: Schema.Array(Name) }).annotate(ReadOnly, true),
     Rpc.make("Joined", { payload: { team: Name } }).annotate(Internal, true),
     Rpc.make("Left", { payload: { team: Name } }).annotate(Internal, true),
-  ).middleware(Auth).add(
-    // Only the sign-in route, which runs on a node, may call these.
-    Rpc.make("Hash", { success: Schema.String }).annotate(ReadOnly, true).annotate(NeedsToken, true),
-    Rpc.make("Register", { payload: { hash: Schema.String }, success: Schema.String }).annotate(NeedsToken, true),
-  ),
+  ).middleware(Oidc.Auth),
 })
 
 export const Team = Actor.make("Team", {
   key: Name,
   rpcs: RpcGroup.make(
-    Rpc.make("Create", { error: Forbidden }),
-    Rpc.make("Invite", { payload: { user: Name }, error: Forbidden }),
-    Rpc.make("Remove", { payload: { user: Name }, error: Forbidden }),
-    Rpc.make("AddRoom", { payload: { name: Name }, error: Forbidden }),
-    Rpc.make("Roster", { success: Roster, error: Forbidden }).annotate(ReadOnly, true),
-  ).middleware(Auth),
+    Rpc.make("Create", { error: NameTaken }),
+    Rpc.make("Invite", { payload: { user: UserId } }),
+    Rpc.make("Introduce", { payload: Person }).annotate(Internal, true),
+    Rpc.make("Remove", { payload: { user: UserId } }),
+    Rpc.make("AddRoom", { payload: { name: Name } }),
+    Rpc.make("Roster", { success: Roster }).annotate(ReadOnly, true),
+  ).middleware(Oidc.Auth),
 })
 
 export const Room = Actor.make("Room", {
-  key: Schema.Struct({ team: Name, name: Name }),
+  key: RoomKey,
   // A room lives with its team, so it can ask the team directly.
   partitionKey: "team",
   rpcs: RpcGroup.make(
-    Rpc.make("Post", { payload: { text: Text }, success: Schema.Int, error: Forbidden }),
-    Rpc.make("Edit", { payload: { id: Schema.Int, text: Text }, error: Forbidden }),
-    Rpc.make("Latest", { payload: Table.Paging, success: Table.Page(Post), error: Forbidden }).annotate(ReadOnly, true),
-    Rpc.make("MarkRead", { payload: { id: Schema.Int }, error: Forbidden }),
-    Rpc.make("Unread", { success: Schema.Int, error: Forbidden }).annotate(ReadOnly, true),
-    Rpc.make("Remind", { payload: { text: Text, minutes: Minutes }, error: Forbidden }),
+    Rpc.make("Post", { payload: { text: Text }, success: Schema.Int }),
+    Rpc.make("Edit", { payload: { id: Schema.Int, text: Text } }),
+    Rpc.make("Latest", { payload: Table.Paging, success: Table.Page(Post) }).annotate(ReadOnly, true),
+    Rpc.make("MarkRead", { payload: { id: Schema.Int } }),
+    Rpc.make("Unread", { success: Schema.Int }).annotate(ReadOnly, true),
+    Rpc.make("Remind", { payload: { text: Text, minutes: Minutes } }),
     Rpc.make("Notice", { payload: Post.mapFields(Struct.pick(["kind", "text", "from"])) }).annotate(Internal, true),
-    Rpc.make("SetWebhook", { payload: { url: Webhook.fields.url }, error: Forbidden }),
-    Rpc.make("Webhook", { success: Webhook, error: Forbidden }).annotate(ReadOnly, true),
-  ).middleware(Auth),
+    Rpc.make("SetWebhook", { payload: { url: Webhook.fields.url } }),
+    Rpc.make("Webhook", { success: Webhook }).annotate(ReadOnly, true),
+  ).middleware(Oidc.Auth),
 })

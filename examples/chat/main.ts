@@ -1,23 +1,12 @@
-/** The chat as one program: its actors, the sign-in and the page. */
-import { Effect, Layer } from "effect"
-import { HttpRouter, HttpServerResponse, HttpStaticServer } from "effect/http"
-import { Members } from "@synod/synod"
+/** The chat as one program: its actors and its page. It signs users in as the React starter does. */
+import { Layer } from "effect"
+import { HttpStaticServer } from "effect/http"
 import { main } from "@synod/synod/cli"
+import { signIn, signInRoutes } from "../starter-react/server/signIn.ts"
 import { RoomServer, TeamServer, UserServer } from "./handlers.ts"
-import { auth, signIn } from "./signIn.ts"
 
-/** The page fails over among these. A member's address is HOST:PEER-PORT:CLIENT-PORT. */
-const nodes = Effect.flatMap(
-  Members.list,
-  ({ view }) => HttpServerResponse.json(view.members.map(({ address }) => address.replace(/:\d+(:\d+)$/, "$1"))),
-)
+export const services = [UserServer.provide(signIn), TeamServer.provide(signIn), RoomServer.provide(signIn)]
 
-export const openRoutes = Layer.mergeAll(
-  signIn,
-  HttpRouter.add("GET", "/nodes", nodes),
-  HttpStaticServer.layer({ root: `${import.meta.dirname}/public` }),
-)
-
-export const services = [UserServer.provide(auth), TeamServer.provide(auth), RoomServer.provide(auth)]
+export const openRoutes = Layer.merge(signInRoutes, HttpStaticServer.layer({ root: `${import.meta.dirname}/public` }))
 
 if (import.meta.main) main({ services, openRoutes })
