@@ -8,7 +8,9 @@ import { main } from "@synod/synod/cli"
 import { type MakeWorkload, ofService } from "@synod/synod/testing"
 import { Room, Team, User } from "../../examples/chat/contracts.ts"
 import { RoomServer } from "../../examples/chat/handlers.ts"
-import { as, rooms, services } from "./trusting.ts"
+import { services } from "../../examples/chat/main.ts"
+import { signIn } from "../../examples/starter-react/server/signIn.ts"
+import { as } from "./as.ts"
 
 const counted = Invariant.make(
   "a room's posts are numbered without a gap, and nobody has read beyond them",
@@ -27,8 +29,8 @@ const workload: MakeWorkload = ({ violated }) => {
     const room = (yield* Room.client)({ team: "acme", name: yield* Random.choice(["general", "random"]) })
     const [id, name] = [yield* Random.nextIntBetween(1, 20), yield* Random.choice(["ada", "bob"])]
     yield* Random.choice([
-      as("ada", Effect.andThen(user("ada").Register({ hash: "a" }), team.Create())),
-      as("ada", Effect.andThen(user("bob").Register({ hash: "b" }), team.Invite({ user: "bob" }))),
+      as("ada", team.Create()),
+      Effect.andThen(as("bob", user("bob").Register()), as("ada", team.Invite({ user: "bob" }))),
       as("ada", team.Remove({ user: "bob" })),
       as(name, team.AddRoom({ name: "random" })),
       as(name, room.Post({ text: "See #random and #general" })),
@@ -38,8 +40,8 @@ const workload: MakeWorkload = ({ violated }) => {
       as(name, room.Remind({ text: `${id}`, minutes: 1 })),
       as("eve", Effect.map(room.Latest({ limit: 5 }), () => violated("a stranger has read a room"))),
     ]).pipe(Effect.flatMap((call) => Effect.asVoid(call)))
-  }, Effect.catchTag(["Forbidden", "SignedOut"], () => Effect.void))
+  }, Effect.catchTag(["Forbidden", "NameTaken", "Unauthenticated"], () => Effect.void))
   return { act, look: act, verdict: () => [] }
 }
 
-main({ services, invariants: [counted], subjects: [ofService(rooms, { workload })] })
+main({ services, invariants: [counted], subjects: [ofService(RoomServer.provide(signIn), { workload })] })

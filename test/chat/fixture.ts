@@ -4,7 +4,8 @@ import { Effect, Layer } from "effect"
 import type { ReplicatedClient } from "@synod/synod"
 import { TestCluster } from "@synod/synod/testing"
 import { Room, Team, User } from "../../examples/chat/contracts.ts"
-import { as, services } from "./trusting.ts"
+import { services } from "../../examples/chat/main.ts"
+import { as } from "./as.ts"
 
 export const [general, random] = [{ team: "acme", name: "general" }, { team: "acme", name: "random" }]
 
@@ -14,7 +15,7 @@ export const settle = Effect.sleep("200 millis")
 /** Ada owns "acme" with two rooms, and Bob is a member. Eve owns "other". */
 const setUp = Effect.gen(function* () {
   const [user, team, room] = [yield* User.client, yield* Team.client, yield* Room.client]
-  yield* Effect.forEach(["ada", "bob", "eve"], (name) => user(name).Register({ hash: `hash of ${name}` }))
+  yield* Effect.forEach(["ada", "bob", "eve"], (name) => as(name, user(name).Register()))
   const acme = team("acme")
   yield* as("ada", Effect.all([acme.Create(), acme.Invite({ user: "bob" }), acme.AddRoom({ name: "random" })]))
   yield* as("eve", team("other").Create())

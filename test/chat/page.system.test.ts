@@ -5,6 +5,7 @@ import type { Page } from "playwright-core"
 import { expect, it, onTestFinished } from "vitest"
 import { freePorts, run, type Running, temporaryDirectory } from "../cli/program.ts"
 import { bundle } from "../support/bundle.ts"
+import { OpenIdProvider, signIn } from "../support/OpenIdProvider.ts"
 import { useBrowser } from "../trace/browser.ts"
 
 const open = useBrowser()
@@ -13,7 +14,6 @@ const script = "examples/chat/public/page.js"
 const secrets = {
   SYNOD_SECRET: "a secret of some length",
   SYNOD_TOKEN: "correct horse battery",
-  CHAT_SECRET: "5".repeat(64),
 }
 const names = ["a", "b", "c"]
 
@@ -28,7 +28,7 @@ const shows = (page: Page, text: string) => stored(page).and(page.getByText(text
 it("two users chat while the leader is killed and a second version is deployed", async () => {
   const [port, directory, nodes] = [freePorts(), temporaryDirectory(), new Map<string, Running>()]
   const members = names.map((node, at) => `${node}=127.0.0.1:${port + at}:${port + 100 + at}`).join()
-  const url = new URL(`http://localhost:${port + 100}`)
+  const provider = new OpenIdProvider()
   const delivered: Array<string> = []
   const hooks = Deno.serve({ hostname: "127.0.0.1", port: port + 109, onListen() {} }, async (request) => {
     delivered.push((await request.json()).text)
@@ -40,37 +40,42 @@ it("two users chat while the leader is killed and a second version is deployed",
     const disk = nodes.has(node) ? "existing" : "new"
     await nodes.get(node)?.stop("SIGTERM")
     const flags = ["--node", node, "--members", members, "--directory", `${directory}/${node}`, "--disk", disk]
-    const running = run(["serve", ...flags], { ...secrets, CHAT_WEBHOOKS: hook }, program)
+    const running = run(["serve", ...flags], { ...secrets, ...provider.variables, CHAT_WEBHOOKS: hook }, program)
     nodes.set(node, running)
     await running.printed(/serves clients at/)
     await running.printed(/leads, |follows /)
   }
   onTestFinished(() => rmSync(script, { force: true }))
-  await Promise.all([bundle("examples/chat/page.tsx", script), ...names.map((node) => start(node, first))])
+  await Promise.all([bundle("examples/chat/page/main.tsx", script), ...names.map((node) => start(node, first))])
 
   // The bundle names each module that it holds.
   const code = readFileSync(script, "utf8")
-  expect(code).toContain("chat/contracts.ts")
-  expect(code.match(/chat\/(handlers|webhook|signIn|main)\.ts|CHAT_SECRET|CHAT_WEBHOOKS/g)).toBeNull()
+  expect(code).toContain("chat/page/Posts.tsx")
+  expect(code.match(/chat\/\w+\.ts|\/server\/signIn\.ts|\/effect\/|CHAT_WEBHOOKS/g)).toBeNull()
 
-  const signIn = async (name: string, width: number) => {
+  const isLeader = (node: string) =>
+    nodes.get(node)?.lines.findLast((line) => /leads, |follows /.test(line))?.includes("leads, ")
+  const [leader = "", ...others] = names.toSorted((one, other) => Number(isLeader(other)) - Number(isLeader(one)))
+  // A page has one address, and no balancer is in front of these nodes.
+  const url = new URL(`http://localhost:${port + 100 + names.findIndex((node) => node !== leader)}`)
+
+  const visit = async (name: string, width: number) => {
     const opened = await open(url, { width })
-    await opened.page.getByLabel("Name").fill(name)
-    await enter(opened.page, "Password", `the password of ${name}`)
+    await signIn(opened.page, name)
     await opened.page.getByText("You are in no team").waitFor()
     return opened
   }
-  const users = await Promise.all([signIn("ada", 1280), signIn("bob", 390)])
+  const users = await Promise.all([visit("ada", 1280), visit("bob", 390)])
   const [{ page: ada }, { page: bob }] = users
   await enter(ada, "New team", "acme")
-  await enter(ada, "Name of a user", "bob")
+  await enter(ada, "Id of a user", provider.idOf("bob"))
   await enter(ada, "New room", "random")
   await enter(ada, "Webhook URL", hook)
   await ada.getByText(hook).waitFor()
 
   // More posts than a page holds. Bob's page first shows them after a reload.
   const old = Array.from({ length: 31 }, (_, at) => `old ${at}`)
-  const headers = { ticket: await ada.evaluate<string>("localStorage.ticket"), "content-type": "application/json" }
+  const headers = { authorization: `Bearer ${provider.tokenOf("ada")}`, "content-type": "application/json" }
   for (const text of old) {
     const request = { method: "POST", headers, body: JSON.stringify({ text }) }
     const answer = await fetch(`${url}v1/actors/Room/acme/general/Post`, request)
@@ -91,9 +96,6 @@ it("two users chat while the leader is killed and a second version is deployed",
   await expect.poll(() => delivered, { timeout: 60_000 }).toEqual([...old, markup])
   expect(users.flatMap(({ errors }) => errors)).toEqual([])
 
-  const isLeader = (node: string) =>
-    nodes.get(node)?.lines.findLast((line) => /leads, |follows /.test(line))?.includes("leads, ")
-  const [leader = "", ...others] = names.toSorted((one, other) => Number(isLeader(other)) - Number(isLeader(one)))
   expect(isLeader(leader)).toBe(true)
   await nodes.get(leader)?.stop("SIGKILL")
   await write(ada, "after the kill")
@@ -111,14 +113,16 @@ it("two users chat while the leader is killed and a second version is deployed",
   await bob.getByText("You are in no team").waitFor()
   expect(await bob.textContent("body")).not.toMatch(/acme|deployed/)
 
-  // The first query that meets a ticket which no longer holds leads back to the sign-in.
-  await enter(bob, "New team", "solo")
-  await bob.getByText("No posts yet").waitFor()
-  await bob.getByRole("button", { name: "Menu" }).click()
-  await enter(bob, "New room", "side")
-  await bob.getByRole("button", { name: "#side" }).waitFor()
-  await bob.evaluate("localStorage.ticket = 'expired'")
-  await bob.getByRole("button", { name: "#side" }).click()
+  await enter(bob, "New team", "acme")
+  await bob.getByRole("alert").getByText("That name is taken.").waitFor()
+
+  // The page renews its tokens, and offers the sign-in once the provider has ended the session.
+  await bob.getByRole("button", { name: "Sign out" }).click()
+  provider.lifetimeSeconds = 2
+  await signIn(bob, "cy")
+  await expect.poll(() => provider.renewals, { timeout: 60_000 }).toBeGreaterThan(1)
+  expect(await bob.textContent("body")).toContain(provider.idOf("cy"))
+  provider.sessions.clear()
   await bob.getByRole("button", { name: "Sign in" }).waitFor()
 
   await Promise.all(names.map((node) => nodes.get(node)?.stop("SIGKILL")))

@@ -1,11 +1,11 @@
 /** The rules of examples/chat. */
 import { expect } from "@effect/vitest"
 import { Clock, Context, Effect, Fiber, Record, Stream } from "effect"
-import { Internal, NeedsToken } from "@synod/synod"
+import { Internal } from "@synod/synod"
 import { TestCluster } from "@synod/synod/testing"
 import { Room, Team, User } from "../../examples/chat/contracts.ts"
+import { as } from "./as.ts"
 import { general, inChat, random, settle } from "./fixture.ts"
-import { as } from "./trusting.ts"
 
 const outcomeOf = <R>(call: Effect.Effect<unknown, { readonly _tag: string }, R>) =>
   Effect.match(call, { onSuccess: () => "ok", onFailure: ({ _tag }) => _tag })
@@ -13,6 +13,7 @@ const outcomeOf = <R>(call: Effect.Effect<unknown, { readonly _tag: string }, R>
 inChat("each procedure refuses strangers, and some refuse other members too", function* ({ acme, hall, user }) {
   yield* as("ada", hall.Post({ text: "secret" }))
   const forOwner = {
+    Register: user("ada").Register(),
     Teams: user("ada").Teams(),
     Edit: hall.Edit({ id: 1, text: "changed" }),
     Invite: acme.Invite({ user: "bob" }),
@@ -31,11 +32,14 @@ inChat("each procedure refuses strangers, and some refuse other members too", fu
   }
   const calls = Record.map({ ...forOwner, ...forMembers, Create: acme.Create() }, (call) => outcomeOf(call))
   const open = [...User.rpcs.requests, ...Team.rpcs.requests, ...Room.rpcs.requests]
-    .filter(([, { annotations }]) => !Context.get(annotations, Internal) && !Context.get(annotations, NeedsToken))
+    .filter(([, { annotations }]) => !Context.get(annotations, Internal))
   expect(Object.keys(calls).toSorted()).toEqual(open.map(([tag]) => tag).toSorted())
 
-  const allowing = (allowed: object) => Record.map(calls, (_, tag) => tag in allowed ? "ok" : "Forbidden")
-  expect(yield* Effect.all(calls)).toEqual(Record.map(calls, () => "SignedOut"))
+  const allowing = (allowed: object) => ({
+    ...Record.map(calls, (_, tag) => tag in allowed ? "ok" : "Forbidden"),
+    Create: "NameTaken",
+  })
+  expect(yield* Effect.all(calls)).toEqual(Record.map(calls, () => "Unauthenticated"))
   expect(yield* as("eve", Effect.all(calls))).toEqual(allowing({}))
   expect(yield* as("bob", Effect.all(calls))).toEqual(allowing(forMembers))
   expect(yield* as("ada", Effect.all(calls))).toEqual(allowing({ ...forOwner, ...forMembers }))
@@ -60,15 +64,14 @@ inChat("live queries and stale reads refuse a stranger, and end when a member is
   expect(yield* Fiber.join(following)).toEqual(refused)
 })
 
-inChat("a user's teams follow invitations, and a free name cannot stay a member", function* ({ acme, user }) {
+inChat("a user's teams follow invitations, and an unknown id cannot stay a member", function* ({ acme, user }) {
   const teams = Effect.andThen(settle, as("eve", user("eve").Teams()))
   yield* as("ada", Effect.all([acme.Invite({ user: "eve" }), acme.Invite({ user: "nobody" })]))
   expect(yield* teams).toEqual(["acme", "other"])
   yield* as("ada", acme.Remove({ user: "eve" }))
   expect(yield* teams).toEqual(["other"])
   expect(yield* as("ada", outcomeOf(acme.Remove({ user: "ada" })))).toBe("Forbidden")
-  expect((yield* as("ada", acme.Roster())).members).toEqual(["ada", "bob"])
-  expect(yield* user("eve").Register({ hash: "another" })).toBe("hash of eve")
+  expect((yield* as("ada", acme.Roster())).members).toEqual([{ id: "ada", name: "ADA" }, { id: "bob", name: "BOB" }])
 })
 
 inChat("the unread count only falls by reading, and never below zero", function* ({ hall }) {
@@ -84,8 +87,13 @@ inChat("a post is edited in place, and tells each room that it mentions once", f
   const id = yield* as("bob", hall.Post({ text }))
   yield* as("bob", hall.Edit({ id, text: "Never mind" }))
   yield* settle
-  expect(yield* posts()).toMatchObject([{ id, kind: "edited", by: "bob", text: "Never mind" }])
-  expect(yield* posts(random)).toMatchObject([{ kind: "mention", by: "bob", from: "general", text }])
+  expect(yield* posts()).toMatchObject([{ id, kind: "edited", by: { id: "bob", name: "BOB" }, text: "Never mind" }])
+  expect(yield* posts(random)).toMatchObject([{
+    kind: "mention",
+    by: { id: "bob", name: "BOB" },
+    from: "general",
+    text,
+  }])
   const refused = [room(random).Edit({ id, text }), room({ ...general, name: "nowhere" }).Post({ text })]
   expect(yield* as("bob", Effect.forEach(refused, (call) => outcomeOf(call)))).toEqual(["Forbidden", "Forbidden"])
 })
@@ -98,5 +106,10 @@ inChat("a reminder fires once despite a crash, and not for a removed member", fu
   yield* as("ada", acme.Remove({ user: "bob" }))
   yield* Effect.andThen(Effect.forEach(nodes, crash), Effect.forEach(nodes, restart))
   yield* Effect.sleep("65 seconds")
-  expect(yield* posts()).toMatchObject([{ kind: "reminder", by: "ada", text: "Tea", date: expect.closeTo(due, -3) }])
+  expect(yield* posts()).toMatchObject([{
+    kind: "reminder",
+    by: { id: "ada" },
+    text: "Tea",
+    date: expect.closeTo(due, -3),
+  }])
 })

@@ -2,8 +2,8 @@
 import { expect } from "@effect/vitest"
 import { ConfigProvider, Effect, Layer } from "effect"
 import { FetchHttpClient } from "effect/http"
+import { as } from "./as.ts"
 import { inChat } from "./fixture.ts"
-import { as } from "./trusting.ts"
 
 const url = "https://hooks.example/acme"
 
