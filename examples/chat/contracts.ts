@@ -29,7 +29,7 @@ export const Post = Schema.Struct({
   text: Text,
   date: Schema.Finite,
   /** The room in which a mention was written. */
-  from: Schema.optionalKey(Name),
+  from: Schema.NullOr(Name),
 })
 export type Post = typeof Post.Type
 

@@ -128,7 +128,7 @@ export const RoomServer = Actor.implement(Room, {
       const by = yield* caller
       const { team, name: from } = room.key
       const { last: id, webhook: { url } } = yield* room.update((state) => ({ ...state, last: state.last + 1 }))
-      yield* room.posts.set({ id, kind: "post", by, text, date: yield* room.date })
+      yield* room.posts.set({ id, kind: "post", by, text, date: yield* room.date, from: null })
       yield* room.marks.set({ user: by.id, id })
 
       if (url !== null) yield* Deliver.enqueue({ url, post: { team, room: from, id, by, text } }, { orderBy: url })
@@ -162,7 +162,7 @@ export const RoomServer = Actor.implement(Room, {
       const user = yield* caller
       // A timer replaces any other of its name.
       const name = JSON.stringify([user.id, text])
-      yield* room.timer(name, { after: { minutes } }).Notice({ kind: "reminder", text })
+      yield* room.timer(name, { after: { minutes } }).Notice({ kind: "reminder", text, from: null })
     },
     *Notice(notice, room) {
       // Messages and timers skip `mayReach`, and their caller may have been removed since.

@@ -10,7 +10,14 @@ const paging = { limit: 30 }
 let drafts = 0
 
 /** A post that shows until the cluster has stored it, or has refused it. Its id is negative. */
-const draftOf = (text: string, by: Person): Post => ({ id: -++drafts, kind: "post", by, text, date: Date.now() })
+const draftOf = (text: string, by: Person): Post => ({
+  id: -++drafts,
+  kind: "post",
+  by,
+  text,
+  date: Date.now(),
+  from: null,
+})
 
 const isDraft = ({ id }: Post) => id < 0
 
