@@ -9,6 +9,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vites
 import { addressesAt, execute, follow, freePorts, run, temporaryDirectory } from "./cli/program.ts"
 import { blocksOf } from "./manual/page.ts"
 import { followTutorial } from "./manual/tutorial.ts"
+import { describeReactTemplate, pageTools } from "./package/reactTemplate.ts"
 
 const project = mkdtempSync(join(tmpdir(), "synod-package-"))
 /** Node 26 is installed beside the package, and comes first. */
@@ -31,6 +32,7 @@ beforeAll(async () => {
     "node@26",
     "typescript@7.1.2",
     "@types/node@26.6.13",
+    ...pageTools,
   ], { cwd: project, env })
   expect(installed, installed.err).toMatchObject({ code: 0 })
 })
@@ -166,6 +168,8 @@ describe("the project of synod init", () => {
     }
   })
 })
+
+describeReactTemplate(project, env)
 
 it.each(["Node", "Deno"] as const)("the tutorial works step by step on %s", async (runtime) => {
   const cwd = `${temporaryDirectory()}/auctions`

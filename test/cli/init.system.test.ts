@@ -4,11 +4,12 @@ import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs"
 import * as http from "node:http"
 import * as https from "node:https"
 import { resolve } from "node:path"
+import process from "node:process"
 import { expect, it } from "vitest"
 import { filesOf, onDeno, onNode } from "../../src/cli/containers.ts"
 import { makeAuthority, makeIdentity } from "../network/websocket/certificates.ts"
 import { command } from "./inProcess.ts"
-import { execute, temporaryDirectory } from "./program.ts"
+import { execute, running, synodItself, temporaryDirectory } from "./program.ts"
 
 it("writes a project that links this clone, and says how to run it", async () => {
   const directory = `${temporaryDirectory()}/new/shop`
@@ -42,6 +43,20 @@ it("takes an empty directory, but refuses one that is not, and a file", async ()
   expect(await refusalOf(`${directory}/service.ts`)).toContain("it is a file")
   expect(await refusalOf(`${directory}/service.ts/below`)).toContain("its path leads through a file")
   expect(readFileSync(`${directory}/service.ts`, "utf8")).toBe("mine")
+})
+
+it("refuses an unknown template, and writes nothing", async () => {
+  const directory = temporaryDirectory()
+  expect(await command("init", "--template", "vue", directory)).toMatchObject({ err: expect.stringContaining("react") })
+  expect(readdirSync(directory)).toEqual([])
+})
+
+it("says so if npm cannot build the tarball for the React template, and leaves the directory empty", async () => {
+  const directory = temporaryDirectory()
+  const [program = "", ...args] = running(synodItself, "init", "--template", "react", directory)
+  const { code, err } = await execute(program, args, { env: { ...process.env, PATH: directory } })
+  expect({ code, files: readdirSync(directory) }).toEqual({ code: 1, files: [] })
+  expect(err.replace(/\s+/g, " ")).toContain("cannot run npm")
 })
 
 it("covers the life of a cluster in containers: first start, deploy, backup and restore", async () => {
