@@ -57,6 +57,7 @@ export class Calls {
 
   /** Ends the calls of the last user, and their sessions. Those that wait for a token hear of it from there. */
   changeUser(): void {
+    this.queues.clear()
     for (const call of [...this.all]) if (call.token !== undefined) call.fail(userChanged(call.invocation))
     for (const sessions of this.sessions.values()) sessions.close()
   }

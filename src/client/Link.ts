@@ -39,6 +39,7 @@ export interface LinkParts {
   readonly host: Host
   readonly tokens: Tokens
   readonly patience: Patience
+  readonly isNeeded: () => boolean
   readonly onShapes: (answer: Answered) => void
   readonly onOpened: (link: Link) => void
   /** The link is closed, and its requests get no response. */
@@ -53,6 +54,8 @@ export class Link {
   private readonly receivers = new Map<number, (response: Response) => void>()
   private heardMs = 0
   private isPinged = false
+  /** Whether it has stopped its pings, because nothing depends on the node. */
+  private isResting = false
   private isClosed = false
   private cancelTimer: Cancel
   private readonly socket: Socket
@@ -88,7 +91,7 @@ export class Link {
     const id = this.nextId++
     this.receivers.set(id, receive)
     // Timers stand still while a device sleeps, so the socket may have been dead for long.
-    if (this.host.nowMs() - this.heardMs > 2 * quietMs) this.check()
+    if (this.isResting || this.host.nowMs() - this.heardMs > 2 * quietMs) this.check()
     this.signedIn.send(requestOf(id))
   }
 
@@ -101,6 +104,7 @@ export class Link {
   check(): void {
     if (this.isPinged || this.isClosed || this.node === undefined) return
     this.isPinged = true
+    this.isResting = false
     this.socket.send(ping)
     const waitMs = this.with.patience.current * quietMs
     const dueMs = this.host.nowMs() + waitMs
@@ -140,7 +144,11 @@ export class Link {
   private awaitSilence(): void {
     const { heardMs } = this
     const leftMs = Math.min(quietMs, Math.max(0, heardMs + quietMs - this.host.nowMs()))
-    this.setTimer(leftMs, () => this.heardMs === heardMs ? this.check() : this.awaitSilence())
+    this.setTimer(leftMs, () => {
+      if (!this.with.isNeeded()) this.isResting = true
+      else if (this.heardMs === heardMs) this.check()
+      else this.awaitSilence()
+    })
   }
 
   private setTimer(delayMs: number, run: () => void): void {

@@ -62,6 +62,7 @@ export class Route {
     this.linkParts = {
       ...parts,
       patience: new Patience(parts.host),
+      isNeeded: () => this.sent.size + this.waiting.size > 0,
       onOpened: (link) => this.opened(link),
       onLost: (link, error) => link === this.link ? this.lost(error) : this.failedToOpen(link, error),
     }

@@ -60,7 +60,8 @@ const parse = (data: unknown): unknown => {
   }
 }
 
-const codesOfStatuses: { readonly [status: number]: FailureCode } = { 401: "TokenRefused", 403: "OriginRefused" }
+const tokenRefused = "it wants the cluster's token, and was shown none or a wrong one. " +
+  'For a page, make an actor "open". On a server, use the option "nodeToken"'
 
 const unreachable = "no node can be reached there. Check the URL, and that a proxy forwards WebSockets on this path"
 
@@ -83,7 +84,8 @@ class WebSocketLine implements Socket {
     socket.onclose = ({ code, reason }) => {
       this.closed.resolve()
       const problem = reason || (this.welcome === undefined ? unreachable : "the connection broke")
-      this.lose(problem, codesOfStatuses[code - refusalStatusBase])
+      if (code === refusalStatusBase + 401) this.lose(tokenRefused, "TokenRefused")
+      else this.lose(problem, code === refusalStatusBase + 403 ? "OriginRefused" : "Unavailable")
     }
   }
 

@@ -22,6 +22,8 @@ it(
     expect([count.get(), device.sent.length]).toEqual([first, asked])
     yield* Effect.sleep("3 seconds")
     expect([count.get().status, device.count("Unwatch"), device.dials]).toEqual(["loading", 1, 1])
+    yield* Effect.sleep("3 seconds")
+    expect(device.timers.size, "an idle client rests").toBe(0)
   }),
 )
 

@@ -68,9 +68,12 @@ it.live("names a refused token, a request that is too long, and an address witho
     ])
   }).pipe(quietly))
 
-it.live.each([["node"], [Deno.execPath(), "run", "--allow-net", "--no-config"]].map((command) => ({ command })))(
-  "lets a server's process end by itself, used or not: $command.0",
-  ({ command: [program = "", ...flags] }) =>
+it.live.each([
+  { runtime: "Node", program: "node", flags: [] },
+  { runtime: "Deno", program: Deno.execPath(), flags: ["run", "--allow-net", "--no-config"] },
+])(
+  "lets a server's process end by itself, used or not: $runtime",
+  ({ flags, program }) =>
     Effect.gen(function* () {
       const { cluster, url } = yield* node()
       const folder = temporaryDirectory()
@@ -115,7 +118,7 @@ it.live("tells a page in a browser that its origin or its token is refused", () 
       )
     expect(yield* inPage({ url: friendly.url, nodeToken: token })).toEqual([1, 1, undefined])
     expect(yield* inPage({ url: friendly.url, nodeToken: "wrong" }))
-      .toEqual([expect.stringContaining("show the node's token"), "TokenRefused", "TokenRefused"])
+      .toEqual([expect.stringContaining("it wants the cluster's token"), "TokenRefused", "TokenRefused"])
     expect(yield* inPage({ url: foreign.url }))
       .toEqual([expect.stringContaining(`pages of ${origin} may not connect`), "OriginRefused", "OriginRefused"])
   }).pipe(quietly))
