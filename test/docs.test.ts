@@ -79,6 +79,7 @@ it("the code on every page is part of a file that runs", () => {
 
 const entries = [
   "",
+  "/client",
   "/atom",
   "/oidc",
   "/cli",

@@ -26,6 +26,7 @@ const ofManual = [
   "./testing",
   "./testing/actor",
   "./effect",
+  "./client",
   "./atom",
   "./oidc",
 ]

@@ -9,7 +9,7 @@
 import type { Request, Response } from "../replicated/wire/messages.ts"
 import { SynodError } from "./errors.ts"
 import type { Cancel } from "./Host.ts"
-import { maxHops, maxViaLength, pauseMs, redialMs } from "./limits.ts"
+import { maxRedials, maxViaLength, pauseMs, redialMs } from "./limits.ts"
 import { isLive, Link, type LinkParts, Patience } from "./Link.ts"
 
 /** A request, for as long as it is wanted. */
@@ -47,11 +47,12 @@ export class Route {
   private readonly problems = new Map<Errand, SynodError<never>>()
   /** The leaders whose successors the node has been asked to report. */
   private readonly doubted = new Set<string | null>()
-  /** These count since the last answer. Each pause also allows new hops. */
-  private hops = 0
+  /** Which node has named which leader, since the last answer or pause. Two nodes may name each other for ever. */
+  private readonly followed = new Set<string>()
+  /** These count since the last answer. */
+  private redials = 0
   private pauses = 0
   private refusedSinceMs: number | undefined
-  private unreachedLeader: string | undefined
   private cancelPause: Cancel | undefined
   private readonly linkParts: LinkParts
   private readonly with: RouteParts
@@ -160,7 +161,8 @@ export class Route {
       if (errand.kind === "call") this.awaitLeader(link, link.node ?? null)
       return this.pause()
     }
-    this.hops = this.pauses = 0
+    this.redials = this.pauses = 0
+    this.followed.clear()
     this.refusedSinceMs = undefined
     if (this.problems.delete(errand)) this.with.onChange()
     errand.take(response, link)
@@ -188,9 +190,10 @@ export class Route {
   private seek(leader: string | null, link: Link): void {
     if (this.next !== undefined && this.dialled === leader) return
     if (leader === null) this.note(this.waiting, new SynodError("Unavailable", "no leader is known"))
-    if (leader === null || leader === this.unreachedLeader || this.hops >= maxHops) this.pause()
+    const referral = `${link.node} ${leader}`
+    if (leader === null || this.followed.has(referral)) this.pause()
     else {
-      this.hops++
+      this.followed.add(referral)
       if (leader === link.node) return this.sendWaiting(link)
       this.dial(leader)
     }
@@ -248,18 +251,17 @@ export class Route {
     this.replace(undefined, error)
     if (error.code !== "Unavailable") return this.refuse(error)
     if (this.next !== undefined || this.waiting.size === 0) return
-    if (this.hops++ < maxHops) this.dial()
+    if (this.redials++ < maxRedials) this.dial()
     else this.pause()
   }
 
   private failedToOpen(link: Link, error: SynodError<never>): void {
     link.close()
     this.next = undefined
-    this.unreachedLeader = this.dialled
     this.note(this.waiting, error)
     if (error.code !== "Unavailable") return this.refuse(error)
     // The address may lead to another node each time.
-    if (this.link === undefined && this.waiting.size > 0 && this.hops++ < maxHops) return this.dial()
+    if (this.link === undefined && this.waiting.size > 0 && this.redials++ < maxRedials) return this.dial()
     this.pause()
     if (this.link === undefined) this.with.onUnreachable(this)
   }
@@ -289,9 +291,8 @@ export class Route {
 
   private resume(): void {
     this.endPause()
-    this.unreachedLeader = undefined
+    this.followed.clear()
     if (this.waiting.size === 0) return
-    if (this.link !== undefined) this.hops = 0
     if (this.link !== undefined && !this.isTimeToLeave) return this.sendWaiting(this.link)
     this.refusedSinceMs = undefined
     if (this.next === undefined) this.dial()

@@ -52,8 +52,7 @@ const check = (options: ClientOptions): void => {
 export const createClientOn = <App>(
   host: Host,
   { timeoutMs = defaultTimeoutMs, token }: Pick<ClientOptions, "timeoutMs" | "token"> = {},
-): Client<App> =>
-{
+): Client<App> => {
   // A new user resets the client, which must not happen in the middle of the request that has asked for a token.
   const later: GetToken = token === undefined ? () => null : async (options) => await token(options)
   // It has a member of every name, and the nodes check each payload against its contract.

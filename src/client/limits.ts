@@ -28,8 +28,8 @@ export const pauseMs = { first: 20, refused: 250, disconnected: 3000 }
 /** How long a node may be of no use, before a balancer gets the chance to choose another. */
 export const redialMs = 1000
 
-/** The most moves to a leader without a pause or an answer. Two nodes may name each other. */
-export const maxHops = 4
+/** After an answer, so many attempts to connect need no pause. */
+export const maxRedials = 4
 
 /** One hint per split is enough. More mean that partitions disagree. */
 export const maxHints = 16

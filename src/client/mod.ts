@@ -17,7 +17,7 @@
  * @module
  */
 export { type ClientOptions, createClient } from "./createClient.ts"
-export { type Code, type Outcome, SynodError } from "./errors.ts"
+export { type Code, type FailureCode, type Outcome, SynodError } from "./errors.ts"
 export type { GetToken } from "./Tokens.ts"
 export type {
   Client,

@@ -20,7 +20,7 @@ const safely = (run: () => void): void => {
 export class Cell<A> implements Store<A> {
   /** Setting it tells nobody. */
   value: A
-  /** The same function may subscribe twice, so each has a wrapper. */
+  /** One function may subscribe twice, so each listener has a wrapper. */
   protected readonly listeners: Set<() => void> = new Set()
 
   constructor(value: A) {

@@ -10,7 +10,7 @@ import type { Outcome, SynodError } from "./errors.ts"
 
 /** A value that changes. Its functions suit React's `useSyncExternalStore`, and need no `this`. */
 export interface Store<out A> {
-  /** The same object until the value changes. */
+  /** Returns one object until the value changes. */
   readonly get: () => A
   /** Calls the listener after each change, until the returned function is called. */
   readonly subscribe: (listener: () => void) => () => void
@@ -49,7 +49,7 @@ export interface LivePages<out Row, out E = unknown> extends Live<Rows<Row>, E> 
 export interface Procedure<in Payload, out A, out E = unknown> {
   /** Resolves once the live queries show the call. Rejects with a `SynodError`. */
   (payload: Payload): Promise<A>
-  /** The same call, with its errors in its type. It never rejects. */
+  /** Makes the call, and gives its outcome with typed errors. It never rejects. */
   readonly try: (payload: Payload) => Promise<Outcome<A, E>>
   /** Follows a read-only procedure. Equal payloads give the same object. */
   readonly live: (payload: Payload) => Live<A, E>
@@ -57,10 +57,18 @@ export interface Procedure<in Payload, out A, out E = unknown> {
   readonly pages: (payload: FirstPage<Payload>) => LivePages<RowOf<A>, E>
 }
 
-/** The payload of a paged procedure, without its cursors. */
+/**
+ * The payload of a paged procedure, without its cursors.
+ *
+ * @internal
+ */
 export type FirstPage<Payload> = Payload extends { readonly limit: number } ? Omit<Payload, "after" | "until"> : never
 
-/** The rows of a `Table.Page`. */
+/**
+ * The rows of a `Table.Page`.
+ *
+ * @internal
+ */
 export type RowOf<Page> = Page extends { readonly rows: ReadonlyArray<infer Row> } ? Row : never
 
 /** The errors of a procedure, as in `ErrorOf<typeof room.Post>`. */
@@ -102,7 +110,7 @@ export type JsonOf<A> = unknown extends A ? A
   : A extends ReadonlyArray<infer Item> ? Item[] extends A ? ReadonlyArray<JsonOf<Item>> : JsonOfParts<A>
   : JsonOfParts<A>
 
-type JsonOfParts<A> = { readonly [Name in keyof A]: JsonOf<A[Name]> }
+type JsonOfParts<A> = { readonly [Name in keyof A]: JsonOf<Required<A>[Name]> }
 
 type Encoded<S> = S extends Schema.Constraint ? JsonOf<S["Encoded"]> : never
 
@@ -125,9 +133,18 @@ interface Contract {
 /** A built-in service has no name in its type, so the name of its export stands in. */
 type NameOf<Value, Export> = Value extends Contract ? string extends Value["name"] ? Export : Value["name"] : never
 
+/**
+ * The contracts of an application, by their names.
+ *
+ * @internal
+ */
 type Contracts<App> = { [Export in keyof App as NameOf<App[Export], Export>]: App[Export] }
 
-/** A module may export an actor beside its implementation, which is a service of the same name. */
+/**
+ * A module may export an actor beside its implementation, which is a service of the same name.
+ *
+ * @internal
+ */
 type Member<Named, Actor = Extract<Named, { readonly _tag: "Actor" }>> = [Actor] extends [never]
   ? Procedures<RpcsOf<Named>>
   : Actor extends { readonly live: (key: infer Key) => unknown } ? (key: Key) => Procedures<RpcsOf<Actor>>

@@ -147,7 +147,7 @@ const refusedSocket = (problem: string, listener: SocketListener): Socket => {
   return { send: () => {}, close: () => void (isClosed = true) }
 }
 
-/** Those of the document reach the window too, if it captures them. A server has none. */
+/** The events of a document reach its window too, if that captures them. */
 const wakeEvents = ["online", "pageshow", "focus", "visibilitychange", "resume"]
 
 const onWake = (listener: () => void): Cancel => {

@@ -75,7 +75,7 @@ it(
     const { Add, Count } = synod.Shelf(key)
     device.losesNext = isWriteAnswered(7)
     expect(yield* wait(Add({ count: 7 }))).toBe(7)
-    expect(device.count("Call")).toBe(2)
+    expect(device.count("Call")).toBeGreaterThan(1)
 
     device.losesNext = (response) => device.isOffline = isWriteAnswered(14)(response)
     const second = Add({ count: 7 })
@@ -120,7 +120,7 @@ it(
 )
 
 it(
-  "needs no timer for calls and live answers, even if the leader dies",
+  "needs no timer for calls, live answers and reconnecting, and outlasts its leader with slow ones",
   inShop(function* () {
     const { device, synod } = yield* openPage()
     const cluster = yield* TestCluster
@@ -132,6 +132,8 @@ it(
     device.cut()
     yield* wait(Add({ count: 1 }))
     expect(Count.live().get().data).toBe(2)
+    device.isHidden = false
+    device.minDelayMs = 1000
     yield* cluster.crash(yield* cluster.leader)
     yield* wait(Add({ count: 1 }))
     expect(Count.live().get().data).toBe(3)

@@ -70,6 +70,8 @@ it("types the JSON that Effect makes of a value, and makes the same of what a pa
     set: Schema.ReadonlySet(Schema.Int),
     pair: Schema.Tuple([Schema.String, Schema.Undefined]),
   })
+  const Loose = Schema.Struct({ from: Schema.optionalKey(Schema.String), to: Schema.optional(Schema.String) })
+  expectTypeOf<JsonOf<typeof Loose.Encoded>>().toEqualTypeOf<{ readonly from?: string; readonly to?: string | null }>()
   const date = new Date(0)
   const plain = { date, big: 5n, pair: ["a", undefined] as const }
   const value = { ...plain, some: Option.some(date), map: new Map([["a", 1]]), set: new Set([1]) }

@@ -25,6 +25,8 @@ export class Device {
   dials = 0
   /** As in a hidden tab at its worst: a timer that comes due meanwhile never fires. */
   isHidden = false
+  /** As in a hidden tab whose timers are set by the events of a socket: each takes at least this long. */
+  minDelayMs = 0
   isOffline = false
   sleptMs = 0
   /** The socket breaks in place of the next response that this picks. */
@@ -38,7 +40,10 @@ export class Device {
       after: (delayMs, run) => {
         const timer = {}
         this.timers.add(timer)
-        const cancel = world.after(delayMs, () => this.timers.delete(timer) && !this.isHidden && run())
+        const cancel = world.after(
+          Math.max(delayMs, this.minDelayMs),
+          () => this.timers.delete(timer) && !this.isHidden && run(),
+        )
         return () => this.timers.delete(timer) && cancel()
       },
       nowMs: () => world.nowMs() + this.sleptMs,

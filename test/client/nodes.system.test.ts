@@ -11,8 +11,9 @@ it("the example of the manual sees each of its bookings before that resolves", a
   const args = ["dev", "--port", `${port}`, "--directory", temporaryDirectory()]
   await run(args, {}, pathOf("../../examples/page-client/main.ts")).printed(/leads/)
   const env = { ...process.env, SYNOD_URL: `http://127.0.0.1:${port + 100}` }
-  const { code, out } = await execute(process.execPath, running(pathOf("../../examples/page-client/visit.ts")), { env })
-  expect([code, ...out.trim().split("\n")]).toEqual([
+  const [program = "", ...flags] = running(pathOf("../../examples/page-client/visit.ts"))
+  const { code, err, out } = await execute(program, flags, { env })
+  expect([code, ...out.trim().split("\n")], err).toEqual([
     0,
     "3 seats are free",
     "2 seats are free",
@@ -39,7 +40,9 @@ it("reaches the leaders of two partitions through one follower, and goes on when
     pathOf("../services/http/lamps.ts"),
   )
   const leaderOf = (prefix: string) =>
-    cluster.shown((lines) => leaderOfAll(lines.flatMap((line) => line.startsWith(prefix) ? line.slice(prefix.length) : [])))
+    cluster.shown((lines) =>
+      leaderOfAll(lines.flatMap((line) => line.startsWith(prefix) ? line.slice(prefix.length) : []))
+    )
   await cluster.printed(/All 2 partitions serve/)
   const leaders = [await leaderOf(""), `1/${await leaderOf("1/")}`]
   const synod = createClient({ url: `http://127.0.0.1:${port + (leaders[0] === "a" ? 101 : 100)}`, timeoutMs: 60_000 })
