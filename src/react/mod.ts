@@ -27,6 +27,7 @@ export {
   type Loaded,
   type Skip,
   skip,
+  type Skipped,
   useLive,
   usePages,
   useSuspenseLive,

@@ -17,7 +17,8 @@ export const skip: unique symbol = Symbol("skip")
 /** The type of `skip`. */
 export type Skip = typeof skip
 
-interface Skipped {
+/** The state of a hook that has got `skip`. */
+export interface Skipped {
   readonly status: "skipped"
   readonly data?: undefined
   readonly error?: undefined
