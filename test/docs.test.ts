@@ -69,10 +69,12 @@ it("the page of the bench names every suite", () => {
 })
 
 /** Every example runs in a test of its own; the rest runs wherever Synod does. */
-const running = globSync(["examples/**/*.ts", "src/**/*.ts"]).map(read)
+const running = globSync(["examples/**/*.{ts,tsx}", "src/**/*.ts"]).map(read)
 
 it("the code on every page is part of a file that runs", () => {
-  const blocks = pages.flatMap((page) => blocksOf(page, "ts").map((code) => ({ page, code: code.trim() })))
+  const blocks = pages.flatMap((page) =>
+    [...blocksOf(page, "ts"), ...blocksOf(page, "tsx")].map((code) => ({ page, code: code.trim() }))
+  )
   expect(blocks.length).toBeGreaterThan(5)
   expect(blocks.filter(({ code }) => !running.some((file) => file.includes(code)))).toEqual([])
 })
@@ -80,6 +82,7 @@ it("the code on every page is part of a file that runs", () => {
 const entries = [
   "",
   "/client",
+  "/react",
   "/atom",
   "/oidc",
   "/cli",

@@ -27,6 +27,7 @@ const ofManual = [
   "./testing/actor",
   "./effect",
   "./client",
+  "./react",
   "./atom",
   "./oidc",
 ]
