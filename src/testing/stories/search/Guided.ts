@@ -34,8 +34,6 @@ const likelihoods = {
   emptyStart: 0.15,
   /** It begins within a scenario. */
   startInScenario: 0.2,
-  /** It begins at a world that was new at one actor, and not only as a whole. */
-  localStart: 0.7,
   /** It begins a few steps earlier, since a race may need another order of those. */
   earlierStart: 0.25,
   /** It makes the calls of a scenario again, or else those of an earlier run. */
@@ -106,7 +104,8 @@ export class Guided {
   readonly #offers: ReadonlyArray<Offer>
   readonly #dice: Dice
   readonly #novelty: Novelty
-  /** Worlds with something new at one actor, and as a whole. The latter are far more, and must not crowd out the former. */
+  /** Worlds with something new, by the view that shows it. A finer view has far more, and must not crowd out the others. */
+  readonly #outlines = new Corpus<World>()
   readonly #local = new Corpus<World>()
   readonly #whole = new Corpus<World>()
   readonly #examples: Array<World> = []
@@ -121,7 +120,7 @@ export class Guided {
 
   /** How many different things it has reached. */
   get reached(): number {
-    return this.#local.size + this.#whole.size
+    return this.#outlines.size + this.#local.size + this.#whole.size
   }
 
   /** Takes in the way to a world, such as a scenario. Runs will go on from its steps, and make its calls in other orders. */
@@ -155,7 +154,7 @@ export class Guided {
     if (this.#local.size === 0 || dice.isDrawn(likelihoods.emptyStart)) return this.#rules.start(dice.below(1000))
     const example = dice.isDrawn(likelihoods.startInScenario) ? pick(dice, this.#examples) : undefined
     if (example !== undefined) return pick(dice, pathTo(example)) ?? example
-    const world = (dice.isDrawn(likelihoods.localStart) ? this.#local : this.#whole).pick(dice)
+    const world = dice.oneOf(this.#outlines, this.#outlines, this.#local, this.#local, this.#whole).pick(dice)
     return dice.isDrawn(likelihoods.earlierStart) ? pick(dice, pathTo(world, world.depth - 6)) ?? world : world
   }
 
@@ -229,10 +228,12 @@ export class Guided {
     this.steps++
     this.#onStep(world)
     if (world.depth > maxDepth || world.problem !== undefined) return false
-    const { local, whole } = this.#novelty.note(world)
-    if (this.#whole.size < maxKept) this.#whole.reached(whole, () => world)
-    if (this.#local.size >= maxKept) return false
-    const [isNew = false] = local.map((signature) => this.#local.reached(signature, () => world))
-    return isNew
+    const { change, local, outline, whole } = this.#novelty.note(world)
+    const keep = (corpus: Corpus<World>, signature: number) =>
+      corpus.size < maxKept && corpus.reached(signature, () => world)
+    keep(this.#outlines, outline)
+    keep(this.#whole, whole)
+    for (const signature of local) keep(this.#local, signature)
+    return keep(this.#local, change)
   }
 }

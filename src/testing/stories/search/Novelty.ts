@@ -32,8 +32,28 @@ const tagsOf = ({ rpcs, state }: Services[number]): ReadonlyArray<unknown> => {
   return parts.filter(SchemaAST.isLiteral).map(({ literal }) => literal)
 }
 
-/** The shapes of the rows of each actor, and of the work that waits for it or comes from it. */
-type Shapes = ReadonlyMap<string, { readonly rows: number; readonly waiting: number }>
+/** The shapes of an actor. */
+interface Shape {
+  readonly rows: number
+  /** Of its rows without the sizes of their numbers. */
+  readonly outline: number
+  /** Of the work that waits for it, or comes from it. */
+  readonly waiting: number
+}
+
+type Shapes = ReadonlyMap<string, Shape>
+
+/** What a step has reached, from the coarsest view to the finest. */
+export interface Signatures {
+  /** The outline of its actor. */
+  readonly outline: number
+  /** How its actor has changed. */
+  readonly change: number
+  /** Its actor beside the sender, and beside its waiting work. */
+  readonly local: ReadonlyArray<number>
+  /** All actors together. */
+  readonly whole: number
+}
 
 export class Novelty {
   /** The texts that the Schemas name. */
@@ -49,8 +69,8 @@ export class Novelty {
     return !this.#tried.has(this.#trialOf(world, step))
   }
 
-  /** Notes a step, and returns what it has reached: at its own actor, and in the whole world. The first is its own change. */
-  note(world: Reached): { readonly local: ReadonlyArray<number>; readonly whole: number } {
+  /** Notes a step, and returns what it has reached. */
+  note(world: Reached): Signatures {
     const { before, event, step } = world.last
     this.#tried.add(this.#trialOf(before, step))
     const shapes = this.#shapesOf(world)
@@ -60,9 +80,10 @@ export class Novelty {
     const is = actor === undefined ? undefined : shapes.get(actor)
     const sender = step._tag === "Message" ? shapes.get(nameOf(step.from))?.rows : undefined
     const kind = foldValue(0, [kindOf(step), event._tag === "Called" && event.exit._tag])
-    const local = [[kind, was?.rows, is?.rows], [kind, is?.rows, sender], [is?.rows, is?.waiting]]
     return {
-      local: local.map((parts, index) => foldValue(index, parts)),
+      outline: foldValue(0, is?.outline),
+      change: foldValue(kind, [was?.rows, is?.rows]),
+      local: [foldValue(~kind, [is?.rows, sender]), foldValue(0, [is?.rows, is?.waiting])],
       whole: ofBag(Array.from(shapes.values(), (shape) => foldValue(0, shape))),
     }
   }
@@ -80,6 +101,7 @@ export class Novelty {
     const endsOf = Map.groupBy(ends, ([actor]) => actor)
     const shapeOf = (actor: string) => ({
       rows: ofBag(rowsOf.get(actor)?.map(this.#ofRow) ?? []),
+      outline: ofBag(rowsOf.get(actor)?.map(this.#outlineOf) ?? []),
       waiting: ofBag(endsOf.get(actor)?.map(([, shape]) => shape) ?? []),
     })
     return new Map(new Set([...rowsOf.keys(), ...endsOf.keys()]).values().map((actor) => [actor, shapeOf(actor)]))
@@ -95,6 +117,10 @@ export class Novelty {
     to: nameOf(to),
     shape: foldValue(0, [kind, procedure, this.#shapeOf(payload, () => 0)]),
   }))
+
+  readonly #outlineOf = memoize(({ actor: [type], json, table }: Row): number =>
+    foldValue(this.#shapeOf(json, (number) => Math.sign(Math.min(number, 0))), [type, table])
+  )
 
   readonly #ofRow = memoize(({ actor: [type], json, table }: Row): number => {
     const numbers: Array<number> = []
