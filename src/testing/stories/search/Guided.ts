@@ -82,7 +82,7 @@ export const hasEffect = (world: Reached): boolean => {
   return changesOf(world).length > 0 || was.length !== is.length || was.some((one, index) => one !== is[index])
 }
 
-/** The same calls with one name in place of another, as a second customer would make them. */
+/** These calls with one name in place of another, as a second customer would make them. */
 const renamed = (calls: ReadonlyArray<Call>, dice: Dice): ReadonlyArray<Call> => {
   const texts = calls.flatMap(({ to: [, key] }) => leavesOf(key)).filter(([leaf]) => typeof leaf === "string")
   const [old] = pick(dice, texts) ?? []
