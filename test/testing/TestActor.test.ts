@@ -41,6 +41,17 @@ alone("each timer and each dated message has its own moment", [room()], function
   expect((yield* texts).slice(3)).toEqual(["30"])
 })
 
+const Idle = Job.make("Idle", { payload: Schema.Null, run: () => Effect.void })
+
+// With a step per minute, this would not end.
+alone("a century passes while a job waits, and timers keep their moments", [room([Idle])], function* () {
+  const day = script((room) => Effect.flatMap(room.date, (ms) => Inbox.send("ann").Put({ text: `${ms / 864e5}` })))
+  yield* run((room) => Effect.andThen(Idle.enqueue(null), room.timer("a", { every: "15000 days" }).Run(day)))
+  yield* TestClock.adjust("36500 days")
+  expect(yield* texts).toEqual(["15000", "30000"])
+  expect(yield* (yield* TestActor).jobs(Idle)).toHaveLength(1)
+})
+
 alone("actors under test get their messages, and a test reaches internal procedures", [room(), inbox()], function* () {
   const ann = (yield* Inbox.client)("ann")
   yield* run(function* () {

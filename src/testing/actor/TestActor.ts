@@ -24,6 +24,7 @@ import { latest } from "../../replicated/machine/log/ClusterVersion.ts"
 import { LeaderEvaluator } from "../../replicated/machine/LeaderEvaluator.ts"
 import { compile } from "../../replicated/machine/service/Procedure.ts"
 import { watchHandlers } from "../../replicated/machine/service/unrun.ts"
+import type { ServiceInstance } from "../../replicated/machine/ServiceInstance.ts"
 import { StateMachine } from "../../replicated/machine/StateMachine.ts"
 import * as ReplicatedService from "../../replicated/ReplicatedService.ts"
 import type * as Wire from "../../replicated/wire/messages.ts"
@@ -79,6 +80,9 @@ const cureOfLack = (name: string): string => `add ${name} to the services of Tes
 
 const origin = "test"
 
+/** Work that is due this soon gets its moment without a search of the outbox. */
+const restMs = 100
+
 /** The services under test, those that they use, and stand-ins for the other actors. */
 class Machine extends LeaderEvaluator {
   readonly #actors: ReadonlyArray<string>
@@ -111,7 +115,8 @@ class Machine extends LeaderEvaluator {
 
   /** Runs all that is due until a time, each at its own moment. */
   advance(untilMs: number): void {
-    const dueMs = () => Math.max(this.nowMs, Math.ceil(Math.min(this.serviceDue, this.dateDue)))
+    const workDue = () => Math.min(...this.services.values().map((service) => this.#workDueOf(service)))
+    const dueMs = () => Math.max(this.nowMs, Math.ceil(Math.min(workDue(), this.dateDue)))
     const nowMs = Math.max(this.nowMs, Math.floor(untilMs))
     while (dueMs() <= nowMs) this.#tick(dueMs())
     this.#tick(nowMs)
@@ -149,6 +154,15 @@ class Machine extends LeaderEvaluator {
   outboxOf(actor: string): Outbox.Outbox {
     // It is the service of an actor.
     return (this.inner.named(actor).value as State).system.outbox
+  }
+
+  /** When a service next has work. Its look at a job that waits for a worker is none, and would come every minute. */
+  #workDueOf({ dueWork: { due }, service: { name } }: ServiceInstance): number {
+    if (due <= this.nowMs + restMs || due === Infinity || !this.#actors.includes(name)) return due
+    const entries = [...this.outboxOf(name)]
+    const waits = ({ progress }: Outbox.Entry) => progress?.stage._tag === "Ready"
+    if (!entries.some((entry) => waits(entry) && entry.dueMs === due)) return due
+    return entries.filter((entry) => !waits(entry)).reduce((next, { dueMs }) => Math.min(next, dueMs ?? next), Infinity)
   }
 
   #tick(nowMs: number): void {
