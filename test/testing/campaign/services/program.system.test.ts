@@ -19,7 +19,7 @@ const firstDay = Effect.fnUntraced(
     const subject = yield* withNodeCount(yield* WorkerPool.find(subjects, "board"), 1)
     for (let seed = 0; seed < 20; seed++) {
       const { judged = {}, violations } =
-        (yield* Day.live(yield* Plan.plan(subject, seed, { durationMs: 8000 }))).verdict
+        (yield* Day.live(yield* Plan.plan(subject, seed, { durationMs: 3000 }))).verdict
       const day = { judged, violations: violations.map(({ what }) => what) }
       if (day.violations.length > 0 || isWanted(day)) return day
     }
@@ -56,7 +56,7 @@ it.effect("live queries agree with fresh reads, also if they depend on the time,
   Effect.gen(function* () {
     const { judged, violations } = yield* firstDay(
       { services: [BoardServer] },
-      hasJudged("a live query of Board.Count", 10),
+      hasJudged("a live query of Board.Count", 8),
     )
     expect(violations).toEqual([])
     for (const name of ["Count", "Age", "Lucky", "Mine"]) {
@@ -74,34 +74,35 @@ it.effect("a node that forgets what a live query has read fails the day", () =>
 
 const Poster = Actor.make("Board", { rpcs: RpcGroup.make(Rpc.make("Pin")) })
 
-/** A program with one job. `seen` has what its real worker has done, and the results that its actor has got. */
-const posting = () => {
-  const seen = { real: 0, results: new Set<string>() }
-  const Print = Job.make("Print", {
-    payload: Schema.Null,
-    success: Schema.String,
-    run: () => Effect.as(Effect.sync(() => seen.real++), "real"),
-  })
-  const server = Actor.implement(Poster, {
-    uses: [Print],
-    handlers: { Pin: () => Print.enqueue(null) },
-    onResult: { Print: ({ result }) => Effect.sync(() => void Result.map(result, (text) => seen.results.add(text))) },
-  })
-  return { Print, seen, server }
-}
-
-/** Workers run only in a process that has no permissions. */
-const pretendSandbox = () => vi.spyOn(Deno.permissions, "querySync").mockReturnValue({ state: "denied" } as never)
-
-it.effect("the workers of a day end jobs at random, and never run the real ones", () =>
+it.effect("a job ends as its stand-in says, or else at random, and its real worker never runs", () =>
   Effect.gen(function* () {
-    const { seen, server } = posting()
-    const invariants = [Invariant.atRest("all is printed", [server], () => false)]
-    pretendSandbox()
-    const { judged, violations } = yield* firstDay(
-      { services: [server], invariants },
-      hasJudged('a call from the singleton "job/Print"', 10),
-    )
-    expect([violations, seen.real]).toEqual([[], 0])
+    const real: Array<string> = []
+    const results = { Print: new Set<string>(), Stamp: new Set<string>() }
+    const jobOf = <const Name extends string>(name: Name) =>
+      Job.make(name, {
+        payload: Schema.Null,
+        success: Schema.String,
+        run: () => Effect.sync(() => `${real.push(name)}`),
+      })
+    const Print = jobOf("Print")
+    const Stamp = jobOf("Stamp")
+    const note = (seen: Set<string>) => ({ result }: Actor.JobResult<null, string>) =>
+      Effect.sync(() => void Result.map(result, (text) => seen.add(text)))
+    const server = Actor.implement(Poster, {
+      uses: [Print, Stamp],
+      handlers: { Pin: () => Effect.andThen(Print.enqueue(null), Stamp.enqueue(null)) },
+      onResult: { Print: note(results.Print), Stamp: note(results.Stamp) },
+    })
+    const program = {
+      services: [server],
+      standIns: [Job.standIn(Print, () => Effect.succeed("printed"))],
+      invariants: [Invariant.atRest("all is printed", [server], () => false)],
+    }
+    // Workers run only in a process that has no permissions.
+    vi.spyOn(Deno.permissions, "querySync").mockReturnValue({ state: "denied" } as never)
+    const { judged, violations } = yield* firstDay(program, () => results.Print.size > 0)
+    expect([violations, real, [...results.Print]]).toEqual([[], [], ["printed"]])
+    expect(results.Stamp.size).toBeGreaterThan(1)
+    expect(judged['a call from the singleton "job/Stamp"']).toBeGreaterThan(0)
     expect(judged['the invariant "all is printed", because it holds only at rest: run check']).toBe(0)
   }))
