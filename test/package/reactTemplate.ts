@@ -78,7 +78,7 @@ export const describeReactTemplate = (installation: string, env: NodeJS.ProcessE
 
     it("built and run as in its image, needs a token and a provider, and serves a live page", async () => {
       const [, build] = /^RUN (npm run .*)/m.exec(read("Dockerfile")) ?? []
-      expect(await sh(`${build}`)).toMatchObject({ code: 0 })
+      expect(await sh(`unset NODE_ENV; ${build}`)).toMatchObject({ code: 0 })
       const [, script = ""] = /- \|\n(.*?exec [^\n]*)/s.exec(read("compose.yaml").replaceAll("$$", "$")) ?? []
       const provider = new OpenIdProvider()
       const port = freePorts()

@@ -59,7 +59,7 @@ export class OpenIdProvider {
       case "GET /keys":
         return json({ keys: [this.key.jwk] })
       case "GET /authorize":
-        return new Response(form, { headers: { "content-type": "text/html" } })
+        return new Response(form, { headers: { "content-type": "text/html; charset=utf-8" } })
       case "POST /authorize":
         return this.authorize(`${body.get("user")}`, searchParams)
       case "POST /token":
