@@ -10,7 +10,7 @@ export const Text = Schema.NonEmptyString.check(Schema.isMaxLength(2000))
 const Minutes = Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: 525_600 }))
 
 /** The provider chooses a user's id. Two users may have the same name, so only the id decides anything. */
-export const UserId = Schema.NonEmptyString.check(Schema.isMaxLength(255))
+export const UserId = Schema.String
 export const Person = Schema.Struct({ id: UserId, name: Schema.String })
 export type Person = typeof Person.Type
 
@@ -49,7 +49,7 @@ export const Team = Actor.make("Team", {
   key: Name,
   rpcs: RpcGroup.make(
     Rpc.make("Create", { error: NameTaken }),
-    Rpc.make("Invite", { payload: { user: UserId } }),
+    Rpc.make("Invite", { payload: { user: UserId.check(Schema.isBetweenLength(1, 255)) } }),
     Rpc.make("Introduce", { payload: Person }).annotate(Internal, true),
     Rpc.make("Remove", { payload: { user: UserId } }),
     Rpc.make("AddRoom", { payload: { name: Name } }),
