@@ -34,7 +34,7 @@ export const relayGroups = MultiPaxos.variant({
   name: "relay-groups",
   messages: [Relay, GroupAccepted],
   state: { fields, initial: { relayed: [], asked: [], silent: [] } },
-  rules: () => ({
+  rules: (_) => ({
     *spread({ silent }, accept, { members, self }) {
       const followers = without(members, self.node).filter((node) => !silent.includes(node))
       for (const group of Array.chunksOf(followers, Math.ceil(Math.sqrt(followers.length)))) {
