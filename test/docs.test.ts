@@ -97,7 +97,7 @@ const entries = [
   (it) => `@synod/synod${it}`,
 )
 
-it("pages, examples and docstrings name only the nine entries, and no example imports from src", () => {
+it("pages, examples and docstrings name only the listed entries, and no example imports from src", () => {
   const [examples, { exports }] = [globSync("examples/**/*.ts"), JSON.parse(read("deno.json"))]
   const imported = [...pages, ...examples].flatMap((path) => found(path, /(?<=(from|import\(?) ?")[^"]*\bsrc\/[^"]*/g))
   // The keys of services begin with the package's name too, so in src only imports count.
