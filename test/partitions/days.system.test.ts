@@ -4,6 +4,7 @@ import { Effect, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { Actor, Internal, Invariant, KeyValue, Migration } from "@synod/synod"
 import { services } from "../../examples/chat/main.ts"
+import { Session } from "../../src/client/Sessions.ts"
 import { IdempotencyCache } from "../../src/replicated/machine/sessions/IdempotencyCache.ts"
 import { Evaluator } from "../../src/replicated/machine/Evaluator.ts"
 import { Router } from "../../src/replicated/client/partitions/Router.ts"
@@ -129,6 +130,7 @@ const breakages: ReadonlyArray<readonly [what: string, finding: RegExp, plant: (
   ["two owners", /bucket 0 has 2 owners/, garbling("Join", /"from":\d+/g, '"from":0')],
   ["a message that nobody sent", /handled .* was next/, garbling("~letters.Accept", /echo/, "ECHO")],
   ["forgotten keys", /took effect twice/, () => vi.spyOn(IdempotencyCache.prototype, "keep").mockReturnValue()],
+  ["a page that gives all its calls one number", /./, () => vi.spyOn(Session.prototype, "begin").mockReturnValue(0)],
 ]
 
 for (const [what, finding, plant] of breakages) {

@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { Cause, Effect, Predicate, Queue, type Scope, Stream } from "effect"
+import { Cause, Effect, Exit as Ending, Predicate, Queue, type Scope, Stream } from "effect"
 import { Core } from "../../client/Core.ts"
 import { SynodError } from "../../client/errors.ts"
 import type { Host } from "../../client/Host.ts"
@@ -100,6 +100,12 @@ const answersTo = (core: Core, begin: (follow: Follow) => void): Stream.Stream<R
     return Effect.acquireRelease(Effect.sync(() => begin(answers.follow)), () => Effect.sync(() => answers.follow([])))
   }, { bufferSize: 1, strategy: "sliding" })
 
+/** A day that ends at a trap can blame a handler only once that call is in the log. The other client waits for its session to close. */
+const lastCallsMs = 250
+
+const close = (core: Core, exit: Ending.Exit<unknown, unknown>): Effect.Effect<void> =>
+  Effect.andThen(Effect.sync(() => core.close()), Ending.hasInterrupts(exit) ? Effect.sleep(lastCallsMs) : Effect.void)
+
 /** A client whose calls, reads and live queries go through a page's client on this host. */
 export const asPage = (
   other: ReplicatedClientService,
@@ -107,7 +113,7 @@ export const asPage = (
   timeoutMs: number,
 ): Effect.Effect<ReplicatedClientService, never, Scope.Scope> => {
   const open = Effect.sync(() => new Core(host, { token: () => null, timeoutMs }))
-  return Effect.map(Effect.acquireRelease(open, (core) => Effect.sync(() => core.close())), (core) => ({
+  return Effect.map(Effect.acquireRelease(open, close), (core) => ({
     ...other,
     call: (procedure) => isForPage(procedure) ? ask(core, procedure, callErrorOf) : other.call(procedure),
     query: (procedure, consistency) =>

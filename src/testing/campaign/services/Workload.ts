@@ -9,6 +9,8 @@ import { make, ReplicatedClient } from "../../../replicated/client/ReplicatedCli
 import type { Transport } from "../../../replicated/client/Transport.ts"
 import type { Request } from "../../../replicated/wire/messages.ts"
 import { format, History, Linearizability, type Model, Recorder } from "../../checking/mod.ts"
+import { asPage } from "../../cluster/pageClient.ts"
+import { pageHost } from "../../cluster/pageHost.ts"
 import type { ClientOperations, Stage, Workload } from "../Subject.ts"
 
 export type { Workload }
@@ -102,10 +104,14 @@ export interface Route {
 /** The address that each call was first sent to, by session and request number. */
 type Sent = Map<string, string>
 
+/** One client in so many is that of a web page. */
+const pageEvery = 3
+
 /** Makes clients of a cluster. */
 export class Clients {
   readonly #route: () => Route
   readonly #stage: Stage
+  #made = 0
 
   constructor(route: () => Route, stage: Stage) {
     this.#route = route
@@ -121,15 +127,20 @@ export class Clients {
 
   get #make() {
     return Effect.suspend(() => {
-      const { makeClient = make, timeoutMs: timeout = timeoutMs, transports, transportTo } = this.#route()
+      const { makeClient, timeoutMs: timeout = timeoutMs, ...route } = this.#route()
       const sent: Sent = new Map()
-      return makeClient(transports.map((transport) => this.#watched(transport, sent)), {
-        timeout,
-        transportTo: (contact) => {
-          const transport = transportTo(contact)
-          return transport && this.#watched(transport, sent)
-        },
-      })
+      const transports = route.transports.map((transport) => this.#watched(transport, sent))
+      const transportTo: TransportTo = (contact) => {
+        const transport = route.transportTo(contact)
+        return transport && this.#watched(transport, sent)
+      }
+      const client = (makeClient ?? make)(transports, { timeout, transportTo })
+      // A page believes any node, so it takes no part where nodes may lie.
+      if (makeClient !== undefined || ++this.#made % pageEvery !== 0) return client
+      return Effect.flatMap(
+        Effect.all([client, pageHost({ transports, transportTo })]),
+        ([other, host]) => asPage(other, host, timeout),
+      )
     })
   }
 
