@@ -327,6 +327,25 @@ interface Deployment extends Pick<TestClusterService, "other"> {
   readonly split: (cluster: string, program: OneCluster, at?: number) => Effect.Effect<void, Error>
 }
 
+/** A new cluster needs all its founders once. Afterwards a test may crash any of them. */
+const awaitFounding = Effect.fnUntraced(function* ({ nodes, started, until }: Site.Site) {
+  yield* Effect.forEach(nodes, started).pipe(Effect.catchTag("NodeDown", Effect.die))
+  yield* Effect.timeoutOption(until(() => nodes, Site.isFounded), "1 minute")
+})
+
+/** The client of a test, and the hosts for those of its pages. */
+const clientsOf = Effect.fnUntraced(
+  function* (site: Site.Site, hosts: ReadonlyArray<string>, links: ClusterLinks, isByzantine: boolean) {
+    const transports = hosts.map(site.reach)
+    const transportTo: TransportTo = ({ address }) => links.reach(undefined, address.replace(/:\d+/, ""))
+    const client = yield* isByzantine
+      ? SimulatedKeys.client(site.nodes, site.reach)
+      : makeRouted(transports, {}, transportTo)
+    const host = Effect.setContext(pageHost({ transports, transportTo }), yield* Effect.context<never>())
+    return Context.add(Context.make(PageHosts, host), ReplicatedClient, client)
+  },
+)
+
 const startCluster = Effect.fnUntraced(function* (
   cluster: string,
   given: OneCluster,
@@ -366,18 +385,11 @@ const startCluster = Effect.fnUntraced(function* (
     onFailure: (_, { error, hadStarted }) => Effect.sync(() => void (hadStarted && (failure ??= error))),
   })
   links.add(cluster, site)
-  yield* Effect.forEach(nodes, site.started).pipe(Effect.catchTag("NodeDown", Effect.die))
-  // A new cluster needs all its founders once. Afterwards a test may crash any of them.
-  yield* Effect.timeoutOption(site.until(() => nodes, Site.isFounded), "1 minute")
+  yield* awaitFounding(site)
   // A node that restarts must see what it saw at its first start, and nothing that the test provides.
   const context = yield* Effect.context<never>()
   const restart = (node: NodeId) => Effect.setContext(Effect.andThen(site.restart(node), site.started(node)), context)
-  const abroad: TransportTo = ({ address }) => links.reach(undefined, address.replace(/:\d+/, ""))
-  const client = yield* isByzantine
-    ? SimulatedKeys.client(nodes, site.reach)
-    : makeRouted(nodes.map(hostOf).map(site.reach), {}, abroad)
-  const host = pageHost({ transports: nodes.map(hostOf).map(site.reach), transportTo: abroad })
-  const clients = Context.add(Context.make(PageHosts, Effect.setContext(host, context)), ReplicatedClient, client)
+  const clients = yield* clientsOf(site, nodes.map(hostOf), links, isByzantine)
   return clients.pipe(Context.add(TestCluster, {
     nodes: names,
     leader: leaderOf(names, site),
@@ -400,7 +412,7 @@ const startCluster = Effect.fnUntraced(function* (
     jobs: (job) =>
       workers === "real"
         ? Effect.die(new Error(takenByWorkers))
-        : Effect.suspend(() => Effect.provideService(jobsIn(latest(), job), ReplicatedClient, client)),
+        : Effect.suspend(() => Effect.provideContext(jobsIn(latest(), job), clients)),
     other,
   }))
 })
