@@ -17,7 +17,7 @@ import { oddnessOf } from "./shrink.ts"
 export const bounds = { timers: 2, attempts: 2 }
 
 /** Each state takes some kilobytes. */
-const maxStates = 60_000
+const maxStates = 40_000
 
 /** A world, and how much of the bound on timers it has used. */
 type Visit = readonly [world: World, timers: number]

@@ -20,8 +20,8 @@ import { settle, takeAny } from "./rest.ts"
 /** No run begins at a world that is deeper than this. */
 const maxDepth = 120
 
-/** The most worlds in each corpus. */
-const maxKept = 15_000
+/** The most worlds in each corpus. With the way to it, each takes about 15 KB. */
+const maxKept = 10_000
 
 /** How many calls are drawn until one has an effect. */
 const maxTries = 6

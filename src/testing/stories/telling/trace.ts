@@ -45,7 +45,7 @@ class Drawing {
   }
 
   add(world: Reached): void {
-    this.#at++
+    this.#at = world.depth
     this.#addEvent(world)
     for (const [owner, [change]] of Map.groupBy(changesOf(world), ([before, after]) => (after ?? before).owner)) {
       if (change !== undefined) this.#addChange(world, owner, this.#ofActor((change[1] ?? change[0]).actor))
@@ -63,9 +63,9 @@ class Drawing {
         const { call: { payload, procedure, to }, exit, job } = event
         const ends = { from: job ? this.#arrive(job) : client, to: this.#ofActor(to), id: this.events.length }
         this.events.push({ _tag: "Sent", at, ...ends, message: tagged(procedure, payload) })
-        this.events.push({ _tag: "Received", at: ++this.#at, ...ends })
+        this.events.push({ _tag: "Received", at, ...ends })
         const answer = exitInWords(exit)
-        if (answer !== undefined) this.events.push({ _tag: "Acted", at: this.#at, self: ends.to, action: answer })
+        if (answer !== undefined) this.events.push({ _tag: "Acted", at, self: ends.to, action: answer })
         return
       }
       case "Delivered": {
