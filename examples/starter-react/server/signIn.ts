@@ -2,6 +2,7 @@
 import process from "node:process"
 import { Config, Effect, Layer } from "effect"
 import { HttpRouter, HttpServerResponse } from "effect/http"
+import { runMode } from "@synod/synod"
 import { Oidc } from "@synod/synod/oidc"
 
 const issuer = process.env.OIDC_ISSUER
@@ -14,6 +15,8 @@ export const signIn = Oidc.layer({ issuer, audience: clientId })
 const provider = HttpRouter.add("GET", "/provider.json", HttpServerResponse.json({ issuer, clientId }))
 
 /** A node without a token would let visitors call every service, so this stops it from starting. */
-const requireToken = Layer.effectDiscard(Effect.asVoid(Config.NonEmptyString("SYNOD_TOKEN")))
+const requireToken = Layer.effectDiscard(Effect.gen(function* () {
+  if ((yield* runMode) !== "simulation") yield* Config.NonEmptyString("SYNOD_TOKEN")
+}))
 
 export const signInRoutes = Layer.mergeAll(provider, Oidc.devRoutes, requireToken)
