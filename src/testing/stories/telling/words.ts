@@ -143,7 +143,7 @@ const cancellationInWords = (waiting: Waiting): string =>
 
 /** An actor without a state begins with its first row, which says enough. */
 const isTold = ([before, after]: Change): boolean =>
-  before !== undefined || after.table !== states || !isEmpty(after.json)
+  before !== undefined || after === undefined || after.table !== states || !isEmpty(after.json)
 
 const effectsOf = (world: Reached): ReadonlyArray<string> => {
   const { event } = world.last
