@@ -19,7 +19,7 @@ import {
   type Task,
 } from "./Project.ts"
 
-/** Only the build of the page needs these, so the image leaves them out. */
+/** Only the build of the page needs these. */
 const tools = {
   "@types/react": "19.3.5",
   "@types/react-dom": "19.3.0",
