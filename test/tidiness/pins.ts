@@ -28,7 +28,10 @@ const read = (tree: ReadonlyArray<File>, path: string) => tree.find((file) => fi
 /** The lowest version of a range. */
 const versionOf = (specifier: string): string => specifier.replace(/^npm:@?[^@]+@/, "").replace(/^(\^|>=)| <.*/g, "")
 
-/** What npm installs for a user is then what the tests ran with, or newer. */
+/**
+ * What npm installs for a user is then what the tests ran with, or newer. It never installs an optional peer, and refuses a
+ * project whose own version is outside the range, so that range may begin lower.
+ */
 export const versions: Rule = {
   name: "package.json names the versions of deno.json",
   check: (tree) => {
@@ -38,7 +41,11 @@ export const versions: Rule = {
       string,
       Record<string, string>
     > = JSON.parse(text)
-    const named = Object.entries({ ...dependencies, ...devDependencies, ...optionalDependencies, ...peerDependencies })
+    const { peerDependenciesMeta = {} }: Record<string, Record<string, { readonly optional?: boolean }>> = JSON.parse(
+      text,
+    )
+    const peers = Object.entries(peerDependencies ?? {}).filter(([name]) => !peerDependenciesMeta[name]?.optional)
+    const named = [...Object.entries({ ...dependencies, ...devDependencies, ...optionalDependencies }), ...peers]
     return named.flatMap(([name, version]) => {
       const wanted = versionOf(imports[name] ?? "none")
       if (versionOf(version) === wanted) return []
