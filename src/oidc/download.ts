@@ -5,6 +5,7 @@
  */
 import { Data, Effect, Schema, Stream } from "effect"
 import { createLocalJWKSet } from "jose/jwks/local"
+import { downloadTimeoutMs, maxDownloadBytes } from "./limits.ts"
 
 /** Picks the key for a token's header. */
 export type KeySet = ReturnType<typeof createLocalJWKSet>
@@ -12,10 +13,7 @@ export type KeySet = ReturnType<typeof createLocalJWKSet>
 /** The issuer is down, or its answer is of no use. */
 export class NoKeys extends Data.TaggedError("NoKeys")<{ readonly problem: string }> {}
 
-/** Real documents have a few kilobytes. */
-const maxBytes = 262_144
-
-const timeout = "5 seconds"
+const tooSlow = Effect.fail(`it has not answered within ${downloadTimeoutMs / 1000} seconds`)
 
 const Configuration = Schema.Struct({ issuer: Schema.String, jwks_uri: Schema.String })
 
@@ -36,8 +34,8 @@ const textOf = (body: ReadableStream<Uint8Array>): Effect.Effect<string, string>
     Stream.mapAccumEffect(
       () => 0,
       (bytes, chunk) =>
-        bytes + chunk.length > maxBytes
-          ? Effect.fail(`its answer is longer than ${maxBytes} bytes`)
+        bytes + chunk.length > maxDownloadBytes
+          ? Effect.fail(`its answer is longer than ${maxDownloadBytes} bytes`)
           : Effect.succeed([bytes + chunk.length, [chunk]] as const),
     ),
     Stream.decodeText(),
@@ -57,7 +55,7 @@ const download = <A>(url: string, schema: Schema.Codec<A, unknown>): Effect.Effe
     return yield* Effect.mapError(decoded, () => "its answer is not the JSON that OpenID Connect specifies")
   }).pipe(
     Effect.scoped,
-    Effect.timeoutOrElse({ duration: timeout, orElse: () => Effect.fail(`it has not answered within ${timeout}`) }),
+    Effect.timeoutOrElse({ duration: downloadTimeoutMs, orElse: () => tooSlow }),
     Effect.mapError((problem) => new NoKeys({ problem: `${url}: ${problem}` })),
   )
 

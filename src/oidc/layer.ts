@@ -10,6 +10,7 @@ import { checkTime, expiryMsOf, invalid, userOf, volatile } from "./claims.ts"
 import { Auth, Unauthenticated, User } from "./contract.ts"
 import { downloadKeys, isSecure } from "./download.ts"
 import { makeKeys } from "./Keys.ts"
+import { maxTokenLength } from "./limits.ts"
 import { makeVerify, type Verify } from "./signatures.ts"
 import { signInPath } from "./standIn/page.ts"
 import * as StandIn from "./standIn/tokens.ts"
@@ -33,9 +34,6 @@ export class InvalidOptions extends Schema.TaggedError<InvalidOptions>()("Invali
     return `Oidc.layer: ${this.problem}`
   }
 }
-
-/** Providers keep tokens short enough for the headers of proxies. */
-const maxTokenLength = 8192
 
 const noIssuer = 'the option "issuer" is not set. Only "synod dev" runs without one, since its stand-in lets anybody ' +
   "sign in as anybody. Give the URL of your provider"

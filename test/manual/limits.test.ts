@@ -6,6 +6,7 @@ import { maxErrorLength, maxJobsPerName, maxLaneLength, maxNesting, maxRunWeight
 import { maxLogBytes, minLogBytes } from "../../src/cli/backup/Archive.ts"
 import * as files from "../../src/cli/files/limits.ts"
 import { knobs } from "../../src/internal/knobs.ts"
+import * as oidc from "../../src/oidc/limits.ts"
 import * as client from "../../src/replicated/client/limits.ts"
 import * as machine from "../../src/replicated/machine/limits.ts"
 import { maxDefectLength } from "../../src/replicated/machine/run/longDefects.ts"
@@ -40,6 +41,8 @@ const inCode = {
   "calls whose changes are kept for watches": [standard.historyCalls],
   "kept changes per service": [standard.historyLength],
   "topics of dropped changes": [standard.historyLength],
+  "a token for [`Oidc`](sign-in.md#the-provider)": [oidc.maxTokenLength],
+  "a download from its provider": [oidc.maxDownloadBytes, oidc.downloadTimeoutMs],
   "connections of clients per node": [server.maxConnections],
   "probes that a node forwards at once": [server.maxForwardedProbes],
   "wait for the first request": [server.handshakeTimeoutMs],
@@ -129,6 +132,7 @@ const inCode = {
 const factors = new Map(
   Object.entries({
     Ki: 2 ** 10,
+    KiB: 2 ** 10,
     Mi: 2 ** 20,
     MiB: 2 ** 20,
     seconds: 1000,

@@ -13,7 +13,7 @@ const { compilerOptions } = JSON.parse(readFileSync("deno.json", "utf8"))
 
 /** The project's own compiler options, and those that Deno adds. */
 const options: ts.CompilerOptions = {
-  ...compilerOptions,
+  ...ts.convertCompilerOptionsFromJson(compilerOptions, ".").options,
   noEmit: true,
   allowImportingTsExtensions: true,
   skipLibCheck: true,
