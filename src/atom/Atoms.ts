@@ -7,6 +7,7 @@ import { Context, Effect, Layer, Option, Scheduler, Stream } from "effect"
 import * as AsyncResult from "effect/reactivity/AsyncResult"
 import * as Atom from "effect/reactivity/Atom"
 import * as AtomRegistry from "effect/reactivity/AtomRegistry"
+import { Kept } from "../client/optimistic/Kept.ts"
 import type { Update } from "../client/optimistic/Display.ts"
 import { checkOptions } from "../internal/options.ts"
 import type { Page, Paging } from "../model/Table.ts"
@@ -44,7 +45,8 @@ export interface Atoms<R, LayerError = never> {
   ) => Atom.Writable<AsyncResult.AsyncResult<Live.Pages<Row>, E | LayerError>, void>
   /**
    * Makes a call whenever the atom is set. It succeeds once the live atoms show it, and goes on if the atom is dropped. The atom
-   * shows the results of overlapping calls in their order, and the promise of each gets its own.
+   * shows the results of overlapping calls in their order, and the promise of each gets its own. A call keeps the user who was signed
+   * in when the atom was set, and the arrays and plain objects of its argument as they were then.
    */
   readonly call: <Argument, A, E>(
     call: (argument: Argument) => Effect.Effect<A, E, R>,
@@ -153,15 +155,15 @@ export const make = <R, E>(layer: Layer.Layer<R | ReplicatedClient, E>): Atoms<R
     call: (call, options = {}) => {
       checkOptions("Atoms.call", options, { optimistic: "function" })
       const run = Effect.fnUntraced(
-        function* (argument: Parameters<typeof call>[0], registry: AtomRegistry.AtomRegistry) {
+        function* (argument: Kept<Parameters<typeof call>[0]>, registry: AtomRegistry.AtomRegistry) {
           yield* AtomRegistry.mount(registry, runtime)
           const context = yield* AtomRegistry.getResult(registry, runtime)
-          const own = Effect.provideContext(Effect.suspend(() => call(argument)), context)
-          return yield* Context.get(context, Shared.Shared).call(updatesOf(options, argument), own)
+          const own = Effect.provideContext(Effect.suspend(() => call(argument.value)), context)
+          return yield* Context.get(context, Shared.Shared).call(updatesOf(options, argument.value), own)
         },
         Effect.scoped,
       )
-      return atomOfCalls(user, run)
+      return atomOfCalls(user, (argument, registry) => run(new Kept(argument), registry))
     },
     outage: Atom.map(runtime.atom(outages), AsyncResult.getOrElse(() => undefined)),
   }

@@ -10,7 +10,8 @@ import { type Call, Calls } from "../client/optimistic/Calls.ts"
 import { Display, type Update } from "../client/optimistic/Display.ts"
 import { caughtUp } from "../replicated/client/live/Live.ts"
 import { IsAwaited } from "../replicated/client/live/readers.ts"
-import type { ReplicatedClient } from "../replicated/client/ReplicatedClient.ts"
+import { ReplicatedClient } from "../replicated/client/ReplicatedClient.ts"
+import { UserTokens } from "../replicated/client/UserTokens.ts"
 
 /** The value of a live atom. */
 export type Result = AsyncResult.AsyncResult<unknown, unknown>
@@ -20,12 +21,12 @@ export class Shared extends Context.Service<Shared, {
   /** Adds an atom, and returns a function that removes it. */
   readonly mount: (atom: object, earlier: Result | undefined, set: (result: Result) => void) => () => void
   readonly answer: (atom: object, result: Result) => void
-  /** Shows updates at once, and runs a call in its turn. It succeeds once the atoms show it. */
+  /** Shows updates at once, and runs a call in its turn, as the user who is signed in now. It succeeds once the atoms show it. */
   readonly call: <A, E, R>(
     updates: ReadonlyArray<Update<object, Result>>,
     call: Effect.Effect<A, E, R>,
   ) => Effect.Effect<A, E, R>
-  /** Empties the atoms, and interrupts the calls that wait for their turn. */
+  /** Empties the atoms, and interrupts the last user's calls that wait for their turn. */
   readonly changeUser: () => void
 }>()("@synod/synod/atom/Shared") {}
 
@@ -38,6 +39,9 @@ const inTurn = <A, E, R>({ fail, succeed, whenDue }: Call, call: Effect.Effect<A
 const make = Effect.gen(function* () {
   const scope = yield* Effect.scope
   const fork = yield* FiberSet.makeRuntime<ReplicatedClient>()
+  const { signIn } = yield* ReplicatedClient
+  const asPresentUser: UserTokens["asPresentUser"] = (use) =>
+    signIn instanceof UserTokens ? signIn.asPresentUser(use) : Effect.suspend(() => use(() => true))
   const start = (wait: Effect.Effect<void, never, ReplicatedClient>, then: () => void) => {
     const fiber = fork(Effect.map(wait, then))
     return () => fiber.interruptUnsafe()
@@ -68,14 +72,12 @@ const make = Effect.gen(function* () {
     },
     answer: (atom, result) => display.answer(atom, result),
     call: (updates, call) =>
-      Effect.suspend(() => inTurn(calls.begin(updates), call)).pipe(
+      asPresentUser((isOfFormerUser) => inTurn(calls.begin(updates, isOfFormerUser), call)).pipe(
         Effect.forkIn(scope, { startImmediately: true }),
         Effect.flatMap(Fiber.join),
       ),
-    changeUser: () => {
-      calls.changeUser()
-      Atom.batch(() => setters.forEach((set) => set(AsyncResult.initial(true))))
-    },
+    changeUser: () =>
+      calls.changeUser(() => Atom.batch(() => setters.forEach((set) => set(AsyncResult.initial(true))))),
   })
 })
 

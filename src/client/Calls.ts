@@ -19,7 +19,7 @@ import type { Errand, Route } from "./Route.ts"
 import type { Router } from "./Router.ts"
 import { type Applicant, type Session, Sessions } from "./Sessions.ts"
 import type { Shapes } from "./Shapes.ts"
-import type { Token, Tokens } from "./Tokens.ts"
+import type { Owner, Token, Tokens } from "./Tokens.ts"
 
 export interface CallParts {
   readonly host: Host
@@ -27,6 +27,12 @@ export interface CallParts {
   readonly router: Router
   readonly shapes: Shapes
   readonly timeoutMs: number
+}
+
+/** Whose call it is, and how much of its timeout is left. */
+interface Terms {
+  readonly owner: Owner
+  readonly leftMs: number
 }
 
 /** Hears the end of a call. `writtenAt` is the route at which it has written, if it has. */
@@ -48,10 +54,10 @@ export class Calls {
   }
 
   /** Returns a function that gives up. The call may take effect all the same. */
-  make(invocation: Invocation, onResult: OnResult): Cancel {
+  make(invocation: Invocation, terms: Terms, onResult: OnResult): Cancel {
     const call = new Call(invocation, this, onResult)
     this.all.add(call)
-    call.begin()
+    call.begin(terms)
     return () => call.end()
   }
 
@@ -120,14 +126,15 @@ class Call implements Errand, Applicant {
     this.onResult = onResult
   }
 
-  begin(): void {
-    const { host, timeoutMs, tokens } = this.calls.with
-    this.cancelTimeout = host.after(timeoutMs, () => this.timeOut())
+  begin({ leftMs, owner }: Terms): void {
+    const { host, tokens } = this.calls.with
+    if (leftMs <= 0) return this.timeOut()
+    this.cancelTimeout = host.after(leftMs, () => this.timeOut())
     this.cancelToken = tokens.get((token) => {
       if (token === undefined) return this.fail(userChanged(this.invocation))
       this.token = token
       this.calls.enqueue(this)
-    })
+    }, owner)
   }
 
   /** Goes to the likely owner, in a new place. */

@@ -12,7 +12,7 @@ import type { Route } from "./Route.ts"
 import { Router } from "./Router.ts"
 import { Shapes } from "./Shapes.ts"
 import { Cell } from "./stores.ts"
-import { type GetToken, type Token, Tokens } from "./Tokens.ts"
+import { type GetToken, type Owner, type Token, Tokens } from "./Tokens.ts"
 import type { Connection } from "./types.ts"
 import type { View, ViewParts } from "./views.ts"
 
@@ -20,6 +20,15 @@ export interface CoreOptions {
   readonly token: GetToken
   readonly timeoutMs: number
 }
+
+/** Who has made a call, and when. */
+export interface Origin {
+  readonly owner: Owner
+  readonly madeMs: number
+}
+
+/** Hears the result of a call. It gets `shown` if the live queries do not show the call yet, and that resolves when they do. */
+export type OnEnd = (result: Result, shown?: Promise<void>) => void
 
 export class Core implements ViewParts {
   readonly connection: Cell<Connection> = new Cell<Connection>({ status: "idle", error: undefined, isOutdated: false })
@@ -32,6 +41,8 @@ export class Core implements ViewParts {
   closed: SynodError<never> | undefined
   private readonly calls: Calls
   private readonly timeoutMs: number
+  /** When each partition has last acknowledged a write. */
+  private readonly writtenMs = new WeakMap<Route, number>()
   private wasConnected = false
   private isOutdated = false
   /** Why the nodes do not accept this client, until one does. */
@@ -41,7 +52,7 @@ export class Core implements ViewParts {
 
   constructor(host: Host, { timeoutMs, token }: CoreOptions) {
     const onChange = () => this.reportSoon()
-    const tokens = new Tokens(token, host)
+    const tokens = new Tokens(token, host, onChange)
     const shapes = new Shapes()
     const router = new Router({
       host,
@@ -62,15 +73,23 @@ export class Core implements ViewParts {
     tokens.subscribe((latest, isNewUser) => this.takeToken(latest, isNewUser))
   }
 
+  /** The origin of a call that is made now. */
+  origin(): Origin {
+    return { owner: this.tokens.owner(), madeMs: this.host.nowMs() }
+  }
+
   /** Gives the result of a call once the live queries show it. Returns a function that gives up. */
-  call(invocation: Invocation, then: (result: Result) => void): Cancel {
-    const dueMs = this.host.nowMs() + this.timeoutMs
+  call(invocation: Invocation, then: OnEnd, origin?: Origin): Cancel {
+    const leftMs = this.timeoutMs - (origin === undefined ? 0 : this.idleMsOf(invocation, origin))
+    const dueMs = this.host.nowMs() + leftMs
     const finish = (result: Result, writtenAt?: Route) => {
       if (result instanceof SynodError) this.noteError(result)
-      if (writtenAt === undefined) then(result)
-      else this.awaitShown(writtenAt, dueMs, () => then(result))
+      if (writtenAt === undefined) return then(result)
+      this.writtenMs.set(writtenAt, this.host.nowMs())
+      this.awaitShown(writtenAt, dueMs, (shown) => then(result, shown))
     }
-    if (this.closed === undefined) return this.calls.make(invocation, finish)
+    const owner = origin?.owner ?? this.tokens.owner()
+    if (this.closed === undefined) return this.calls.make(invocation, { owner, leftMs }, finish)
     finish(this.closed)
     return () => {}
   }
@@ -85,15 +104,22 @@ export class Core implements ViewParts {
     this.report()
   }
 
+  /** How long a call has waited in a line that did not move. Only that counts, or a burst would time out at a healthy cluster. */
+  private idleMsOf(invocation: Invocation, { madeMs }: Origin): number {
+    const writtenMs = this.writtenMs.get(this.router.routeOf(invocation)) ?? madeMs
+    return Math.max(0, this.host.nowMs() - Math.max(madeMs, writtenMs))
+  }
+
   /** The call has taken effect, so it succeeds at its deadline even if the live queries are not back. */
-  private awaitShown(route: Route, dueMs: number, then: () => void): void {
-    const cancelDeadline = this.host.after(Math.max(0, dueMs - this.host.nowMs()), () => {
-      cancelWait()
-      then()
-    })
-    const cancelWait = this.liveQueries.whenShown(route, () => {
+  private awaitShown(route: Route, dueMs: number, then: (shown?: Promise<void>) => void): void {
+    let onShown: () => void = then
+    const cancelDeadline = this.host.after(
+      Math.max(0, dueMs - this.host.nowMs()),
+      () => then(new Promise((resolve) => onShown = resolve)),
+    )
+    this.liveQueries.whenShown(route, () => {
       cancelDeadline()
-      then()
+      onShown()
     })
   }
 
@@ -137,14 +163,15 @@ export class Core implements ViewParts {
     const isOpen = routes.some((route) => route.isOpen)
     this.wasConnected ||= isOpen
     if (isOpen) this.refusal = undefined
-    const problem = routes.map((route) => route.problem).find((one) => one !== undefined) ?? this.liveQueries.outage
+    const { stall } = this.tokens
+    const problem = routes.map((route) => route.problem).find((one) => one !== undefined) ?? this.liveQueries.outage ??
+      (stall === undefined ? undefined : new SynodError<never>("NoToken", stall))
     const status = this.statusOf(problem !== undefined || (!isOpen && routes.some((route) => route.isOpening)), isOpen)
     this.listenForWaking(status !== "idle" && status !== "closed")
     const error = problem ?? this.refusal
     const last = this.connection.value
     if (last.status === status && last.error?.message === error?.message && last.isOutdated === this.isOutdated) return
-    this.connection.value = { status, error, isOutdated: this.isOutdated }
-    this.connection.notify()
+    this.connection.set({ status, error, isOutdated: this.isOutdated })
   }
 
   private statusOf(isWaiting: boolean, isOpen: boolean): Connection["status"] {

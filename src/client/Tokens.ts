@@ -24,6 +24,12 @@ export interface Token {
   readonly identity: number
 }
 
+/** The user who was signed in when a call was made. The first token after each `refresh` says who that is. */
+export interface Owner {
+  /** It is `undefined` until that token has come, and `null` if it will not come. */
+  user: string | null | undefined
+}
+
 export interface TokenClock {
   /** Starts a timer, and returns a function that cancels it. */
   readonly after: (delayMs: number, run: () => void) => () => void
@@ -34,8 +40,9 @@ export interface TokenClock {
 type Listener = (token: Token, isNewUser: boolean) => void
 type Receiver = (token: Token | undefined) => void
 
-interface Held extends Token, Claims {
+interface Held extends Token {
   readonly text: string | undefined
+  readonly user: string
   renewAtMs: number
   /** From then on, requests wait for the next token. */
   staleAtMs: number
@@ -44,8 +51,8 @@ interface Held extends Token, Claims {
 }
 
 interface Waiter {
-  /** The user for whom it waits; `undefined` for whoever comes next. */
-  readonly identity: number | undefined
+  /** Without one, it takes the token of any user. */
+  readonly owner: Owner | undefined
   readonly refused?: Token
   readonly receive: Receiver
 }
@@ -65,6 +72,11 @@ const finalForMs = 10_000
 /** `setTimeout` treats a longer delay as 0. */
 const maxDelayMs = 2 ** 31 - 1
 
+const isText = (result: unknown): result is string | null | undefined =>
+  typeof result === "string" || result === null || result === undefined
+
+const isOpaque = (text: string | undefined): boolean => text !== undefined && claimsOf(text).user === undefined
+
 /** When to renew a token. Only a cached one may be old, and only for its age is the device's clock believed. */
 const scheduleOf = ({ life }: Claims, nowMs: number, isFresh: boolean): Pick<Held, "renewAtMs" | "staleAtMs"> => {
   if (life === undefined) return { renewAtMs: Infinity, staleAtMs: Infinity }
@@ -79,10 +91,13 @@ const scheduleOf = ({ life }: Claims, nowMs: number, isFresh: boolean): Pick<Hel
 export class Tokens {
   /** Why requests wait for a token, if the latest fetch has failed. */
   problem: string | undefined
+  /** The `problem`, while any request waits. */
+  stall: string | undefined
   private held: Held | undefined
-  /** Whether the program has said that the user may have changed, and no token has come since. */
-  private isInDoubt = false
-  /** The fetch under way. The result of any other is ignored. */
+  private present: Owner = { user: undefined }
+  /** The owner for whom it has first asked for a token. */
+  private first: Owner | undefined
+  /** The fetch under way. The token of any other is not used. */
   private fetching: object | undefined
   private pausedUntilMs = -Infinity
   private nextPauseMs = pauseMs.first
@@ -93,19 +108,35 @@ export class Tokens {
   private readonly listeners = new Set<Listener>()
   private readonly getToken: GetToken
   private readonly clock: TokenClock
+  private readonly onStall: (stall: string | undefined) => void
 
-  constructor(getToken: GetToken, clock: TokenClock) {
+  /** `onStall` hears of each change of `stall`. */
+  constructor(getToken: GetToken, clock: TokenClock, onStall: (stall: string | undefined) => void) {
     this.getToken = getToken
     this.clock = clock
+    this.onStall = onStall
   }
 
-  /** Gives a usable token, at once if there is one. Gives `undefined` if the user changes first. Returns a function that cancels. */
-  get(receive: Receiver): () => void {
-    const held = this.isInDoubt ? undefined : this.held
-    if (held === undefined || this.clock.nowMs() >= held.staleAtMs) {
-      return this.wait({ identity: held?.identity, receive })
-    }
-    receive(held)
+  /** The owner of a call that is made now. */
+  owner(): Owner {
+    const { present } = this
+    if (this.isInDoubt) this.fetchIfIdle()
+    return present
+  }
+
+  /** Whether another user is known to have come after this owner. */
+  isFormer({ user }: Owner): boolean {
+    return user === null || (user !== undefined && !this.isInDoubt && user !== this.present.user)
+  }
+
+  /**
+   * Gives a usable token, at once if there is one. For an owner, it gives that user's, or `undefined` if the user has changed.
+   * Returns a function that cancels.
+   */
+  get(receive: Receiver, owner?: Owner): () => void {
+    const token = this.usable
+    if (token === undefined || (owner !== undefined && owner.user === undefined)) return this.wait({ owner, receive })
+    receive(owner === undefined || owner.user === token.user ? token : undefined)
     return () => {}
   }
 
@@ -116,14 +147,17 @@ export class Tokens {
     if (held === undefined || held !== refused) {
       return this.get((token) => receive(token?.identity === identity ? token : undefined))
     }
-    if (this.isInDoubt || this.clock.nowMs() >= held.finalUntilMs) return this.wait({ identity, refused, receive })
+    if (this.isInDoubt || this.clock.nowMs() >= held.finalUntilMs) {
+      return this.wait({ owner: { user: held.user }, refused, receive })
+    }
     receive(undefined)
     return () => {}
   }
 
   /** Fetches a token at once, because somebody may have signed in or out. Later requests wait for it. */
   refresh(): void {
-    this.isInDoubt = true
+    if (this.isInDoubt && this.fetching === undefined) this.present.user = null
+    this.present = { user: undefined }
     this.nextPauseMs = pauseMs.first
     this.fetch()
   }
@@ -142,18 +176,43 @@ export class Tokens {
     this.waiters.clear()
   }
 
+  /** Whether no token has come since the start, or since the program has said that the user may have changed. */
+  private get isInDoubt(): boolean {
+    return this.present.user === undefined
+  }
+
+  private get usable(): Held | undefined {
+    const { held } = this
+    return held === undefined || this.isInDoubt || this.clock.nowMs() >= held.staleAtMs ? undefined : held
+  }
+
   private wait(waiter: Waiter): () => void {
     this.waiters.add(waiter)
+    if (waiter.refused !== undefined || this.usable === undefined) this.fetchIfIdle()
+    this.noteStall()
+    return () => void (this.waiters.delete(waiter) && this.noteStall())
+  }
+
+  private noteStall(): void {
+    const stall = this.waiters.size > 0 ? this.problem : undefined
+    if (stall === this.stall) return
+    this.stall = stall
+    this.onStall(stall)
+  }
+
+  private fetchIfIdle(): void {
     if (this.fetching === undefined && this.clock.nowMs() >= this.pausedUntilMs) this.fetch()
-    return () => this.waiters.delete(waiter)
   }
 
   private fetch(): void {
     if (this.isClosed) return
     const fresh = this.held !== undefined && !this.isInDoubt
     const own = this.fetching = {}
-    const take = (text: unknown) => this.fetching === own && this.take(text, fresh)
-    const fail = (error: unknown) => this.fetching === own && this.fail(`has failed: ${error}`)
+    const owner = this.present
+    this.first ??= owner
+    const take = (text: unknown) => this.fetching === own ? this.take(text, fresh) : this.identify(owner, text)
+    const fail = (error: unknown) =>
+      this.fetching === own ? this.fail(`has failed: ${error}`) : this.identify(owner, { error })
     this.setTimer(fetchTimeoutMs, () => this.fail(`has not returned within ${fetchTimeoutMs} ms`))
     let result: ReturnType<GetToken>
     try {
@@ -171,10 +230,11 @@ export class Tokens {
     this.problem = `the function that returns the user's token ${fault}`
     this.pausedUntilMs = this.pause()
     this.fetchAt(this.pausedUntilMs)
+    this.noteStall()
   }
 
   private take(result: unknown, isFresh: boolean): void {
-    if (typeof result !== "string" && result !== null && result !== undefined) {
+    if (!isText(result)) {
       return this.fail(`has returned a value of the type ${typeof result}; return a string, or null`)
     }
     const last = this.held
@@ -183,14 +243,22 @@ export class Tokens {
     const nowMs = this.clock.nowMs()
     if (this.waiters.values().some(({ refused }) => refused !== undefined)) held.finalUntilMs = nowMs + finalForMs
     this.held = held
-    this.isInDoubt = false
+    if (this.isInDoubt) this.present.user = held.user
+    else if (this.present.user !== held.user) this.present = { user: held.user }
     this.fetching = this.problem = undefined
     this.pausedUntilMs = -Infinity
     this.fetchAt(held.renewAtMs)
-    const isNewUser = last !== undefined && last.identity !== held.identity
+    const isNewUser = held.identity !== (last?.identity ?? 0)
     if (held !== last) { for (const listener of [...this.listeners]) listener(held, isNewUser) }
-    // A cached token may be too old to use. Then a fresh one is due at once.
-    if (nowMs < held.staleAtMs) this.serve(held)
+    this.serve([...this.waiters])
+    this.noteStall()
+  }
+
+  /** A fetch that `refresh` has overtaken still says whose calls were made before that. */
+  private identify(owner: Owner, result: unknown): void {
+    if (owner === this.present || owner.user !== undefined) return
+    owner.user = isText(result) ? this.userOf(result || undefined) : null
+    this.serve([...this.waiters].filter((waiter) => waiter.owner === owner))
   }
 
   /** The provider has no newer token yet, so the node must judge this one. */
@@ -202,33 +270,43 @@ export class Tokens {
   }
 
   private hold(text: string | undefined, isFresh: boolean): Held {
-    const claims = text === undefined ? { user: "nobody" } : claimsOf(text)
+    const { held } = this
+    const claims = text === undefined ? {} : claimsOf(text)
+    // If tokens do not name their user, only the program knows of a change.
+    const isRenewal = held !== undefined && !this.isInDoubt && isOpaque(text) && isOpaque(held.text)
+    const user = isRenewal ? held.user : this.userOf(text)
     this.nextPauseMs = pauseMs.first
     return {
-      ...claims,
       ...scheduleOf(claims, this.clock.nowMs(), isFresh),
       text,
+      user,
       headers: text === undefined ? {} : { authorization: `Bearer ${text}` },
-      identity: this.identityOf(claims),
+      identity: this.identityOf(user),
       finalUntilMs: -Infinity,
     }
   }
 
-  /** If tokens do not name their user, only the program knows of a change. */
-  private identityOf({ user }: Claims): number {
-    const { held, isInDoubt } = this
-    if (held === undefined) return 0
-    const isSame = user === held.user && (user !== undefined || !isInDoubt)
-    return isSame ? held.identity : held.identity + 1
+  /** Even the first token is a new user's, if `refresh` has overtaken the fetch for another. */
+  private identityOf(user: string): number {
+    const { first, held, present } = this
+    if (held !== undefined) return user === held.user ? held.identity : held.identity + 1
+    return first === present || first?.user === user ? 0 : 1
   }
 
-  private serve(token: Token): void {
-    for (const waiter of [...this.waiters]) {
-      // One of them may have called `refresh`, and the others must not get a token that it has put in doubt.
-      if (this.isInDoubt) return
-      if (!this.waiters.delete(waiter)) continue
-      const { identity = token.identity, receive, refused } = waiter
-      receive(token.identity === identity && token !== refused ? token : undefined)
+  /** A token that does not name its user is that user's name. */
+  private userOf(text: string | undefined): string {
+    if (text === undefined) return "nobody"
+    return text === this.held?.text ? this.held.user : claimsOf(text).user ?? `bearer of ${text}`
+  }
+
+  private serve(waiters: ReadonlyArray<Waiter>): void {
+    for (const waiter of waiters) {
+      // A cached token may be too old to use, and an earlier waiter may have called `refresh`.
+      const token = this.usable
+      if (token === undefined) return
+      const { owner = token, receive, refused } = waiter
+      if (owner.user === undefined || !this.waiters.delete(waiter)) continue
+      receive(owner.user === token.user && token !== refused ? token : undefined)
     }
   }
 

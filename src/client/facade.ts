@@ -4,11 +4,12 @@
  *
  * @module
  */
-import type { Core } from "./Core.ts"
+import type { Core, Origin } from "./Core.ts"
 import { type Outcome, SynodError } from "./errors.ts"
 import { type Invocation, outcomeOf } from "./Invocation.ts"
 import { identityOf, type Json, jsonOf } from "./json.ts"
 import { PagesView } from "./PagesView.ts"
+import { type Prepared, preparers, type Sent, userLookups } from "./internals.ts"
 import { Interned } from "./stores.ts"
 import type { Controls } from "./types.ts"
 import { QueryView } from "./views.ts"
@@ -51,12 +52,15 @@ class Stub {
     this.procedure = procedure
   }
 
+  readonly prepare = (payload: unknown): Prepared => {
+    const invocation = this.tryInvocationOf(payload)
+    const origin = this.core.origin()
+    const send = () => new Promise<Sent>((resolve) => this.send(invocation, resolve, origin))
+    return { send, isOfFormerUser: () => this.core.tokens.isFormer(origin.owner) }
+  }
+
   readonly try = (payload: unknown): Promise<Outcome<unknown>> =>
-    new Promise((resolve) => {
-      const invocation = this.tryInvocationOf(payload)
-      if (invocation instanceof SynodError) resolve(outcomeOf(this.invocationOf(null), invocation))
-      else this.core.call(invocation, (result) => resolve(outcomeOf(invocation, result)))
-    })
+    new Promise((resolve) => this.send(this.tryInvocationOf(payload), ({ outcome }) => resolve(outcome)))
 
   readonly call = async (payload: unknown): Promise<unknown> => {
     const outcome = await this.try(payload)
@@ -78,6 +82,11 @@ class Stub {
     const between = (cursors: object) => this.invocationOf({ ...json, ...cursors })
     const key = this.keyOf("pages", json)
     return this.lists.get(key, () => new PagesView(key, between, this.core))
+  }
+
+  private send(invocation: Invocation | SynodError<never>, then: (sent: Sent) => void, origin?: Origin): void {
+    if (invocation instanceof SynodError) return then({ outcome: outcomeOf(this.invocationOf(null), invocation) })
+    this.core.call(invocation, (result, shown) => then({ outcome: outcomeOf(invocation, result), shown }), origin)
   }
 
   private keyOf(kind: "live" | "pages", payload: Json): string {
@@ -133,6 +142,7 @@ export const facadeOf = (core: Core): Controls => {
         live: (payload: unknown) => kept(stub.live(payload)),
         pages: (payload: unknown) => kept(stub.pages(payload)),
       })
+      preparers.set(procedure, stub.prepare)
       return procedure
     })
   const proceduresOn = (base: object, target: Target) =>
@@ -150,5 +160,7 @@ export const facadeOf = (core: Core): Controls => {
       return core.host.closed()
     },
   }
-  return withAnyName(controls, (name) => name in controls, memberOf)
+  const client = withAnyName(controls, (name) => name in controls, memberOf)
+  userLookups.set(client, () => core.tokens.owner())
+  return client
 }

@@ -36,6 +36,11 @@ export class Cell<A> implements Store<A> {
     return () => void (this.listeners.delete(own) && this.listenersChanged())
   }
 
+  set(value: A): void {
+    this.value = value
+    this.notify()
+  }
+
   notify(): void {
     for (const listener of [...this.listeners]) if (this.listeners.has(listener)) safely(listener)
   }

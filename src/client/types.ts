@@ -78,7 +78,7 @@ export type ErrorOf<P> = P extends { readonly live: (payload: never) => Live<unk
 export interface Connection {
   /** It is "idle" while nothing needs a node, and "reconnecting" while live answers may be out of date. */
   readonly status: "idle" | "connecting" | "connected" | "reconnecting" | "closed"
-  /** Why no node answers. */
+  /** Why no node answers, or why requests wait for a token. */
   readonly error: SynodError<never> | undefined
   /** Whether the nodes run a version that this code does not fit. Load the page again. */
   readonly isOutdated: boolean

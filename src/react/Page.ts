@@ -6,6 +6,7 @@
 import { type Outcome, SynodError } from "../client/errors.ts"
 import { Calls } from "../client/optimistic/Calls.ts"
 import { type Change, Display, type Update } from "../client/optimistic/Display.ts"
+import type { Prepared, Sent } from "../client/internals.ts"
 import type { Controls, Live, Snapshot } from "../client/types.ts"
 import { violated } from "../internal/invariant.ts"
 import type { Preloaded } from "./preload.ts"
@@ -56,16 +57,18 @@ export class Page {
   readonly client: Controls
   private readonly mounted = new Map<Live<unknown>, Mounted>()
   private readonly firstAnswers = new WeakMap<Preloaded, FirstAnswers>()
+  /** The subscriptions for components that have suspended, and how many of those still wait. */
+  private readonly suspense = { subscriptions: new Array<() => void>(), waiting: 0, cancelEnd: () => {} }
   private readonly display = new Display<Live<unknown>, Snapshot<unknown>>({
     show: (changes) => this.show(changes),
     report: (error) => console.error("An optimistic update has thrown, and is left out.", error),
   })
-  /** The client gives the outcome of a call only when its live queries are current. */
+  /** The client gives the outcome of a call only when its live queries are current, or says that they are not. */
   private readonly calls = new Calls(this.display, { after, whenCurrent: (_, then) => soon(then) })
 
   constructor(client: Controls) {
     this.client = client
-    client.user.subscribe(() => this.changeUser())
+    client.user.subscribe(() => this.calls.changeUser(() => this.take(this.mounted)))
   }
 
   firstAnswersOf(preloaded: Preloaded): FirstAnswers {
@@ -95,17 +98,25 @@ export class Page {
     }
   }
 
-  /** Runs a query that is loading until it has an answer. It is the same promise until then. */
+  /**
+   * Runs a query that is loading until it has an answer. It is the same promise until then. React mounts nothing of a boundary
+   * before all its queries have answers, so each goes on while any other is awaited.
+   */
   ready(live: Live<unknown>, first: FirstAnswers): Promise<void> {
     const mounted = this.mount(live, first)
     return mounted.ready ??= new Promise((resolve) => {
+      const { suspense } = this
+      let isWaiting = true
       const look = () => {
-        if (mounted.shown.status === "loading") return
+        if (!isWaiting || mounted.shown.status === "loading") return
+        isWaiting = false
         mounted.ready = undefined
-        unsubscribe()
+        if (--suspense.waiting === 0) suspense.cancelEnd = after(lingerMs, () => this.endSuspense())
         resolve()
       }
-      const unsubscribe = this.subscribe(live, first, look)
+      suspense.waiting++
+      suspense.cancelEnd()
+      suspense.subscriptions.push(this.subscribe(live, first, look))
       queueMicrotask(look)
     })
   }
@@ -113,15 +124,20 @@ export class Page {
   /** Shows updates at once, and sends a call in its turn. Resolves once the components have been told of its effect. */
   async call<A, E>(
     updates: ReadonlyArray<Update<Live<unknown>, Snapshot<unknown>>>,
-    send: () => Promise<Outcome<A, E>>,
+    { isOfFormerUser, send }: Prepared<A, E>,
   ): Promise<Outcome<A, E>> {
-    const call = this.calls.begin(updates)
-    const outcome = await new Promise<Outcome<A, E>>((resolve) =>
-      call.whenDue((isWanted) => resolve(isWanted ? send() : notSent()))
+    const call = this.calls.begin(updates, isOfFormerUser)
+    const { outcome, shown } = await new Promise<Sent<A, E>>((resolve) =>
+      call.whenDue((isWanted) => resolve(isWanted ? send() : { outcome: notSent() }))
     )
-    if (outcome.status === "success") await new Promise<void>(call.succeed)
-    else call.fail()
+    if (outcome.status !== "success") call.fail()
+    else if (shown !== undefined) call.succeedLate(shown)
+    else await new Promise<void>(call.succeed)
     return outcome
+  }
+
+  private endSuspense(): void {
+    for (const unsubscribe of this.suspense.subscriptions.splice(0)) unsubscribe()
   }
 
   private mount(live: Live<unknown>, first: FirstAnswers): Mounted {
@@ -146,11 +162,6 @@ export class Page {
   /** When the first listener of a round runs, all queries have their new answers. */
   private takeRound(): void {
     this.take([...this.mounted].filter(([live, { latest }]) => live.get() !== latest))
-  }
-
-  private changeUser(): void {
-    this.calls.changeUser()
-    this.take(this.mounted)
   }
 
   private take(queries: Iterable<readonly [Live<unknown>, Mounted]>): void {

@@ -7,7 +7,10 @@
 // @ts-types="@types/react"
 import { useCallback, useInsertionEffect, useRef, useState, useSyncExternalStore } from "react"
 import type { Outcome, SynodError } from "../client/errors.ts"
+import { Kept } from "../client/optimistic/Kept.ts"
 import type { Update } from "../client/optimistic/Display.ts"
+import { prepare } from "../client/internals.ts"
+import { Cell } from "../client/stores.ts"
 import type { Live, Procedure, Snapshot } from "../client/types.ts"
 import { checkOptions, procedureOf } from "./arguments.ts"
 import { useProvided } from "./provider.ts"
@@ -33,7 +36,7 @@ export interface CallState<E = unknown> {
 
 const updatesOf = <Payload>({ optimistic }: CallOptions<Payload>, payload: Payload) => {
   const updates: Array<Update<Live<unknown>, Snapshot<unknown>>> = []
-  optimistic?.(payload, (query, change) => {
+  optimistic?.(new Kept(payload).copy, (query, change) => {
     if (typeof query?.ready !== "function") {
       throw new TypeError("update needs a live query, such as synod.Room(key).Latest.live(payload)")
     }
@@ -46,11 +49,12 @@ const updatesOf = <Payload>({ optimistic }: CallOptions<Payload>, payload: Paylo
   return updates
 }
 
-/** An error belongs to the procedure and the user of its call. */
-interface Failed<E> {
-  readonly error: SynodError<E>
-  readonly procedure: object
-  readonly user: number
+/** The calls of one `useCall`. An error belongs to the procedure and the user of its call. */
+interface Made<E> {
+  readonly pending: number
+  readonly failed?:
+    | { readonly error: SynodError<E>; readonly procedure: object; readonly isOfFormerUser: () => boolean }
+    | undefined
 }
 
 /**
@@ -61,24 +65,29 @@ export const useCall = <Payload, A, E>(
   procedure: Procedure<Payload, A, E>,
   options: CallOptions<NoInfer<Payload>> = {},
 ): readonly [call: (payload: Payload) => Promise<Outcome<A, E>>, state: CallState<E>] => {
-  const send = procedureOf("useCall", procedure).try
+  procedureOf("useCall", procedure)
   checkOptions(options)
   const { page } = useProvided()
-  const user = useSyncExternalStore(page.client.user.subscribe, page.client.user.get, page.client.user.get)
-  const [pending, setPending] = useState(0)
-  const [failed, setFailed] = useState<Failed<E>>()
+  const { user } = page.client
+  // It renders again when the user changes.
+  useSyncExternalStore(user.subscribe, user.get, user.get)
+  // React would hold back a change of `useState` until the action of a form has ended.
+  const [made] = useState(() => new Cell<Made<E>>({ pending: 0 }))
+  const { failed, pending } = useSyncExternalStore(made.subscribe, made.get, made.get)
   const latestOptions = useRef(options)
   useInsertionEffect(() => void (latestOptions.current = options))
   const call = useCallback(async (payload: Payload) => {
-    const user = page.client.user.get()
     const updates = updatesOf(latestOptions.current, payload)
-    setFailed(undefined)
-    setPending((count) => count + 1)
-    const outcome = await page.call(updates, () => send(payload))
-    if (outcome.status !== "success") setFailed({ error: outcome.error, procedure, user })
-    setPending((count) => count - 1)
+    const prepared = prepare(procedure, payload)
+    made.set({ pending: made.value.pending + 1 })
+    const outcome = await page.call(updates, prepared)
+    const { isOfFormerUser } = prepared
+    const failed = outcome.status === "success" || isOfFormerUser()
+      ? made.value.failed
+      : { error: outcome.error, procedure, isOfFormerUser }
+    made.set({ pending: made.value.pending - 1, failed })
     return outcome
-  }, [page, procedure, send])
-  const error = failed?.procedure === procedure && failed.user === user ? failed.error : undefined
+  }, [made, page, procedure])
+  const error = failed?.procedure === procedure && !failed.isOfFormerUser() ? failed.error : undefined
   return [call, { isPending: pending > 0, error }]
 }

@@ -5,7 +5,8 @@
  */
 "use client"
 // @ts-types="@types/react"
-import { createContext, createElement, type ReactNode, use, useMemo, useSyncExternalStore } from "react"
+import { createContext, createElement, type ReactNode, use, useEffect, useMemo, useSyncExternalStore } from "react"
+import { userLookups } from "../client/internals.ts"
 import type { Connection, Controls } from "../client/types.ts"
 import { type FirstAnswers, type Page, pageOf } from "./Page.ts"
 import type { Preloaded } from "./preload.ts"
@@ -38,6 +39,8 @@ export const SynodProvider = ({ children, client, preloaded = nothing }: SynodPr
     const page = pageOf(client)
     return { page, first: page.firstAnswersOf(preloaded) }
   }, [client, preloaded])
+  // The answers belong to the user of this moment, even if no hook asks for a token until another has signed in.
+  useEffect(() => void (preloaded !== nothing && userLookups.get(client)?.()), [client, preloaded])
   return createElement(SynodContext, { value }, children)
 }
 

@@ -1,12 +1,13 @@
 /** The atoms of a client whose replica is in this process. */
-import { Deferred, Effect, Exit, identity, Layer, Option, Schema, Stream, SubscriptionRef } from "effect"
+import { Deferred, Effect, Exit, identity, Layer, Option, Schema, Stream } from "effect"
 import { AsyncResult, Atom, AtomRegistry } from "effect/reactivity"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { expect, it, onTestFinished, vi } from "vitest"
-import { Live, NodeId, ReadOnly, ReplicatedClient, ReplicatedService, Table } from "@synod/synod"
+import { Live, NodeId, ReadOnly, ReplicatedClient, ReplicatedService, SignIn, Table } from "@synod/synod"
 import { Atoms } from "@synod/synod/atom"
 import { ReplicatedLog } from "../../src/protocols/mod.ts"
 import { Replica } from "../../src/replicated/mod.ts"
+import { Desk, DeskServer } from "../client/shop.ts"
 
 class Rude extends Schema.TaggedError<Rude>()("Rude", {}) {}
 const Card = Schema.Struct({ text: Schema.String, list: Schema.String })
@@ -35,10 +36,12 @@ const Board = ReplicatedService.make("Board", {
 })
 
 const id = NodeId.NodeId.make("a")
-const layer = Layer.unwrap(Effect.map(Replica, (a) => ReplicatedClient.layerMemory({ a }))).pipe(
-  Layer.provide(Replica.layer({ id, services: [Board] })),
-  Layer.provide(ReplicatedLog.layerMemory(id)),
-)
+const layerWith = (options: { readonly userToken?: SignIn.GetToken }) =>
+  Layer.unwrap(Effect.map(Replica, (a) => ReplicatedClient.layerMemory({ a }, options))).pipe(
+    Layer.provide(Replica.layer({ id, services: [Board, DeskServer] })),
+    Layer.provide(ReplicatedLog.layerMemory(id)),
+  )
+const layer = layerWith({})
 const set = (text: string, list = "todo") => Effect.flatMap(Board.client, ({ Set }) => Set({ text, list }))
 
 const start = (client = layer) => {
@@ -265,10 +268,8 @@ it("the client closes after the last use of its atoms, although the registry sta
 })
 
 it("a new user finds no answer, update or result of the last, and a failed atom starts again", async () => {
-  const users = Effect.runSync(SubscriptionRef.make(0))
-  const signIn = { refresh: SubscriptionRef.update(users, (user) => user + 1), users: SubscriptionRef.changes(users) }
-  const withUsers = Layer.effect(ReplicatedClient, Effect.map(ReplicatedClient, (client) => ({ ...client, signIn })))
-  const { done, loaded, registry, run, synod, todo, watch } = start(Layer.provide(withUsers, layer))
+  let user = "ann"
+  const { done, loaded, registry, run, synod, todo, watch } = start(layerWith({ userToken: () => user }))
   const add = synod.call(set, { optimistic: (card, update) => update(todo, (cards) => cards + card) })
   const stuck = synod.call(() => Effect.never, { optimistic: (_, update) => update(todo, (cards) => cards + "?") })
   const close = synod.call(() => Effect.as(set("close done", "closed"), "closed"))
@@ -280,10 +281,53 @@ it("a new user finds no answer, update or result of the last, and a failed atom 
   await run(close, undefined)
   registry.set(stuck, undefined)
   const unsent = run(add, "b")
-  await Effect.runPromise(signIn.refresh)
+  user = "bob"
+  await run(synod.call(() => SignIn.refresh), undefined)
   expect(Exit.hasInterrupts(await unsent)).toBe(true)
   await run(synod.call(set), "c")
   expect(seen.slice(0, 6)).toEqual(["loading", "", "a", "a?", "a?b", "loading"])
   expect([seen.at(-1), ofDone.slice(-3)]).toEqual(["ac", ["Failure", "Initial", "Failure"]])
   expect(registry.get(close)._tag).toBe("Initial")
+})
+
+const sign = Effect.flatMap(Desk.client, (desk) => desk().Sign())
+
+it("a call keeps the user of the moment at which its atom was set, unless it signs one in itself", async () => {
+  let token = Promise.resolve("ann")
+  const { loaded, run, synod, todo } = start(layerWith({ userToken: () => token }))
+  const inTurn = synod.call((before: Effect.Effect<void>) => Effect.andThen(before, sign), {
+    optimistic: (_, update) => update(todo, identity),
+  })
+  await loaded(todo)
+  await run(inTurn, Effect.void)
+  const gate = Deferred.makeUnsafe<void>()
+  const ofAnn = [run(inTurn, Deferred.await(gate)), run(inTurn, Effect.void)]
+  const bob = Promise.withResolvers<string>()
+  token = bob.promise
+  void run(synod.call(() => SignIn.refresh), undefined)
+  const ofBob = [run(inTurn, Effect.void), run(inTurn, Effect.void)]
+  Deferred.doneUnsafe(gate, Effect.void)
+  bob.resolve("bob")
+  expect((await Promise.all(ofAnn)).map(Exit.isSuccess)).toEqual([false, false])
+  expect(await Promise.all(ofBob)).toEqual([Exit.succeed(["ann", "bob"]), Exit.succeed(["ann", "bob", "bob"])])
+  const signIn = Effect.andThen(Effect.sync(() => void (token = Promise.resolve("cy"))), SignIn.refresh)
+  const asCy = await run(synod.call(() => Effect.andThen(signIn, sign)), undefined)
+  expect(asCy).toEqual(Exit.succeed(["ann", "bob", "bob", "cy"]))
+})
+
+it("a call that waits keeps its argument as it was, and gets the same object if that has not changed", async () => {
+  const { loaded, run, synod, todo } = start()
+  const given: Array<object> = []
+  const add = synod.call((draft: { card: { text: string } }) => {
+    given.push(draft)
+    return set(draft.card.text)
+  }, { optimistic: (_, update) => update(todo, identity) })
+  await loaded(todo)
+  const draft = { card: { text: "" } }
+  await Promise.all([..."abc"].map((text) => {
+    draft.card.text = text
+    return run(add, draft)
+  }))
+  expect(await loaded(todo)).toBe("abc")
+  expect(given.at(-1)).toBe(draft)
 })

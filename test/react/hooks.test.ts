@@ -6,6 +6,7 @@ import { renderToString } from "react-dom/server"
 import { afterEach, beforeEach, expect, expectTypeOf, it, vi } from "vitest"
 import { createClient, type Outcome, type Snapshot } from "@synod/synod/client"
 import { preload, skip, SynodProvider, useCall, useLive, usePages, useSuspenseLive } from "@synod/synod/react"
+import type { Sent } from "../../src/client/internals.ts"
 import { Cell } from "../../src/client/stores.ts"
 import { Page } from "../../src/react/Page.ts"
 import type * as App from "./board.ts"
@@ -110,15 +111,29 @@ it("a suspended component waits for one promise, and leaves no query if it never
   expect(query.counts).toEqual([1, 0])
 })
 
+it("the queries of a boundary go on while it waits for a further one", async () => {
+  const { first, page } = start()
+  const queries = [new Query(), new Query(), new Query()]
+  for (const query of queries) {
+    const ready = page.ready(query, first)
+    await vi.advanceTimersByTimeAsync(5000)
+    query.answer(1)
+    await ready
+  }
+  expect(queries.map(({ counts }) => counts)).toEqual([[1], [1], [1]])
+  vi.advanceTimersByTime(60_000)
+  expect(queries.map(({ counts }) => counts.at(-1))).toEqual([0, 0, 0])
+})
+
 it("a component that mounts during a call does not show that call twice", async () => {
   const { first, page, query } = start()
-  const outcome = Promise.withResolvers<Outcome<null>>()
-  const call = page.call([{ query, apply }], () => outcome.promise)
+  const sent = Promise.withResolvers<Sent<null>>()
+  const call = page.call([{ query, apply }], { send: () => sent.promise, isOfFormerUser: () => false })
   query.answer(1)
   const seen = [page.get(query, first).data]
   page.subscribe(query, first, () => seen.push(page.get(query, first).data))
   await vi.advanceTimersByTimeAsync(100)
-  outcome.resolve({ status: "success", data: null })
+  sent.resolve({ outcome: { status: "success", data: null } })
   await call
   expect(seen).toEqual([undefined, 1])
 })
@@ -126,7 +141,7 @@ it("a component that mounts during a call does not show that call twice", async 
 it("a preloaded answer takes updates, and serves only once", () => {
   const { first, page, query } = start({ count: 5 })
   const leave = page.subscribe(query, first, () => {})
-  void page.call([{ query, apply }], () => new Promise(() => {}))
+  void page.call([{ query, apply }], { send: () => new Promise<never>(() => {}), isOfFormerUser: () => false })
   expect(page.get(query, first)).toEqual({ status: "success", data: 6, isOptimistic: true })
   leave()
   vi.advanceTimersByTime(60_000)

@@ -54,12 +54,17 @@ const listsOf = async (tab: Tab, board: string) =>
     .map(({ texts }) => texts?.join(" ") ?? "?")
     .filter((list, at, all) => list !== all[at - 1])
 
-const load = async (props: Omit<PageProps, "synod">, html = "", front = new Front()) => {
+const openScript = async (html = "", front = new Front()) => {
   const { errors, page: tab } = await open(await front.listen(await followerPort(), `<main>${html}</main>`))
   await tab.addScriptTag({ path: script, type: "module" })
   await tab.waitForFunction("globalThis.start")
-  await tab.evaluate(`start(${JSON.stringify(props)})`)
   return { errors, front, tab }
+}
+
+const load = async (props: Omit<PageProps, "synod">, html?: string, front?: Front) => {
+  const opened = await openScript(html, front)
+  await opened.tab.evaluate(`start(${JSON.stringify(props)})`)
+  return opened
 }
 
 const openBoards = async (...boards: PageProps["boards"]) => {
@@ -115,6 +120,34 @@ it("a list loads more, and stays on the page while the connection is down", asyn
   await shows(tab, board, "f e d c b a")
   await reads(tab, "#status", "connected")
   expect(await listsOf(tab, board)).toEqual(["?", "e d c", "e d c b a", "f e d c b a"])
+})
+
+it("a call that an action awaits is pending meanwhile, and clears the last error", async () => {
+  const board = newBoard()
+  const { front, tab } = await openBoards(board)
+  await add(tab, board, "a!")
+  front.isOffline = true
+  front.cut()
+  await tab.evaluate(`startTransition(async () => void await add.${board}("b"))`)
+  await reads(tab, `#${board} .error[data-pending=true]`, "[]")
+})
+
+it("the next user gets the error of a call that is made before the token has come", async () => {
+  const board = newBoard()
+  const { tab } = await openBoards(board)
+  const outcomes = await tab.evaluate(`signIn("bob"), Promise.all(["a!", "b"].map(add.${board}))`)
+  expect(outcomes).toEqual([{ _tag: "Rude", text: "a!" }, 1])
+  await reads(tab, `#${board} .error`, "[Rude]")
+})
+
+it("the next user never sees preloaded answers, even if no hook has run before", async () => {
+  const board = newBoard()
+  const { Count } = (await clientOf("ada")).Board(board)
+  const props = { boards: [board], preloaded: { [Count.live().key]: 99 } } as const
+  const { tab } = await openScript()
+  await tab.evaluate(`startAsNext(${JSON.stringify(props)}, "bob")`)
+  await shows(tab, board, "")
+  expect(await tab.evaluate(`drawn.${board}.map(({ count }) => count)`)).not.toContain(99)
 })
 
 it("a renewed token of the same user changes nothing on the page", async () => {

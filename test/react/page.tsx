@@ -58,7 +58,7 @@ const Board = ({ name, synod }: { name: string; synod: Synod }) => {
   return (
     <section id={name} aria-busy={notes.isOptimistic || isPending}>
       <p className="notes">[{texts?.join(" ") ?? notes.error?.code ?? notes.status}]</p>
-      <p className="error">[{error?.declared?._tag ?? error?.code}]</p>
+      <p className="error" data-pending={isPending}>[{error?.declared?._tag ?? error?.code}]</p>
       <button type="button" onClick={notes.loadMore}>More</button>
     </section>
   )

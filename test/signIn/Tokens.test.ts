@@ -37,14 +37,14 @@ class Device implements TokenClock {
 const setUp = (wrap: (getToken: GetToken) => GetToken = (getToken) => getToken) => {
   const device = new Device()
   const provider = new Provider(() => device.trueMs)
-  const tokens = new Tokens(wrap(provider.getToken), device)
+  const tokens = new Tokens(wrap(provider.getToken), device, () => {})
   const newUsers: Array<number> = []
   tokens.subscribe(({ identity }, isNewUser) => isNewUser && newUsers.push(identity))
   /** What a request that is made now receives, at once or later. */
   const ask = (refused?: Token) => {
     const received: Array<Token | undefined> = []
     const receive = (token: Token | undefined) => void received.push(token)
-    if (refused === undefined) tokens.get(receive)
+    if (refused === undefined) tokens.get(receive, tokens.owner())
     else tokens.replace(refused, receive)
     return received
   }
@@ -169,6 +169,30 @@ it("a request of one user never gets the token of the next", async () => {
   await finish(2)
   expect([ofAnn, ask(first[0]), newUsers]).toEqual([[undefined], [undefined], [1]])
   expect(saidBy(ofBob[0]?.headers.authorization)?.sub).toBe("bob")
+})
+
+it.each([
+  ["bob", [0, 1], undefined, [1]],
+  ["bob", [1, 0], undefined, [1]],
+  ["ann", [0, 1], "ann", []],
+  ["ann", [1, 0], "ann", [1]],
+])("a request that waits for ann's first token while %s signs in keeps its user", async (user, order, sub, changes) => {
+  const { ask, finish, newUsers, provider, tokens } = setUpSlow()
+  const received = ask()
+  provider.user = user
+  tokens.refresh()
+  for (const at of order) await finish(at)
+  expect([received.map((token) => saidBy(token?.headers.authorization)?.sub), newUsers]).toEqual([[sub], changes])
+})
+
+it("a request whose user was never found out gets no later user's token", () => {
+  const { ask, provider, tokens } = setUp()
+  provider.isDown = true
+  const received = ask()
+  expect(tokens.stall).toContain("offline")
+  provider.isDown = false
+  tokens.refresh()
+  expect([received, tokens.stall]).toEqual([[undefined], undefined])
 })
 
 it("a provider that ignores the demand for a fresh token is not flooded, and its next token is found", () => {

@@ -1,6 +1,15 @@
 /** A client with short tokens at a replica, in virtual time. */
 import { expect } from "@effect/vitest"
-import { cannotDecide, Live, ReadOnly, ReplicatedClient, ReplicatedService, SignIn, validUntil } from "@synod/synod"
+import {
+  cannotDecide,
+  Live,
+  ReadOnly,
+  ReplicatedClient,
+  ReplicatedService,
+  SignIn,
+  Transaction,
+  validUntil,
+} from "@synod/synod"
 import { Clock, Context, DateTime, Effect, Fiber, Layer, Option, Schema, Stream } from "effect"
 import { Headers } from "effect/http"
 import { Rpc, RpcGroup, RpcMiddleware } from "effect/rpc"
@@ -186,6 +195,19 @@ world("users sign in, change and sign out on one client", (log) =>
     expect(yield* Fiber.join(query)).toEqual(new SignedOut())
     yield* Effect.sleep(50)
     expect([counts, users]).toEqual([["0 for ann", "0 for bob", "1 for bob"], [0, 1, 2, 3]])
+  }))
+
+world("a transaction does not go on as the next user", (log) =>
+  Effect.gen(function* () {
+    const { provider, withClient } = yield* setUp(log)
+    const twice = Transaction.run(Effect.all([add, Effect.delay(add, "1 second")]))
+    const ofAnn = yield* Effect.forkChild(withClient(Effect.flip(twice)))
+    yield* Effect.sleep(500)
+    provider.user = "bob"
+    yield* withClient(SignIn.refresh)
+    expect((yield* Fiber.join(ofAnn)).message).toContain("another user signed in")
+    expect(yield* withClient(Effect.flatMap(Counter.client, ({ Count }) => Count()))).toBe("0 for bob")
+    expect(yield* withClient(twice)).toEqual(["bob", "bob"])
   }))
 
 world("a renewal that changes the caller's role brings a new answer at once", (log) =>

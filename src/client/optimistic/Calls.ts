@@ -15,6 +15,8 @@ export interface Call {
   readonly whenDue: (then: (isWanted: boolean) => void) => void
   /** Notes that the call has succeeded, and calls back once the page shows it. */
   readonly succeed: (then: () => void) => void
+  /** Notes that the call has succeeded, and that the answers will include it once `included` resolves. */
+  readonly succeedLate: (included: Promise<void>) => void
   /** Takes back the updates. */
   readonly fail: () => void
 }
@@ -23,6 +25,7 @@ export interface Call {
 interface Queued<Query, Answer> {
   readonly updates: ReadonlyArray<Pending<Query, Answer>>
   readonly onDue: (isWanted: boolean) => void
+  readonly isOfFormerUser: () => boolean
   isSent: boolean
 }
 
@@ -43,13 +46,13 @@ export class Calls<Query, Answer> {
   }
 
   /** Shows the updates of a call at once. They stay until the answers include the call, or it has failed. */
-  begin(given: ReadonlyArray<Update<Query, Answer>>): Call {
+  begin(given: ReadonlyArray<Update<Query, Answer>>, isOfFormerUser: () => boolean): Call {
     const updates = given.map((update): Pending<Query, Answer> => ({ ...update, stage: "unsent" }))
     this.display.add(updates)
     return {
       whenDue: (onDue) => {
         if (updates.length === 0) return onDue(true)
-        this.queue.set(updates, { updates, onDue, isSent: false })
+        this.queue.set(updates, { updates, onDue, isOfFormerUser, isSent: false })
         this.sendNext()
       },
       succeed: (then) =>
@@ -57,6 +60,10 @@ export class Calls<Query, Answer> {
           for (const update of updates) this.settle(update, late)
           this.leave(updates, then)
         }),
+      succeedLate: (included) => {
+        this.leave(updates, () => {})
+        void included.then(() => this.include(updates))
+      },
       fail: () => {
         this.display.remove(updates)
         this.leave(updates, () => {})
@@ -64,22 +71,30 @@ export class Calls<Query, Answer> {
     }
   }
 
-  /** Drops all that the last user has seen, and the calls that would otherwise go out as the next user's. */
-  changeUser(): void {
-    const unsent = [...this.queue.values()].filter(({ isSent }) => !isSent)
-    this.queue.clear()
+  /**
+   * Drops all that the last user has seen, and that user's calls. The new user may have made calls before the token came, and
+   * those stay in line. `redraw` empties the screen.
+   */
+  changeUser(redraw: () => void): void {
+    const dropped = [...this.queue.values()].filter((call) => call.isOfFormerUser())
+    for (const { updates } of dropped) this.queue.delete(updates)
     this.display.clear()
-    this.endTurn()
-    for (const { onDue } of unsent) onDue(false)
+    if (this.turn !== undefined && dropped.includes(this.turn.call)) this.endTurn()
+    else this.display.release()
+    redraw()
+    for (const { isSent, onDue } of dropped) if (!isSent) onDue(false)
+    this.sendNext()
   }
 
   /** The update of a query that is late stays until that is back. */
   private settle(update: Pending<Query, Answer>, late: ReadonlySet<Query>): void {
     if (!late.has(update.query)) return void (update.stage = "included")
-    this.source.whenCurrent(new Set([update.query]), () => {
-      update.stage = "included"
-      this.display.show()
-    })
+    this.source.whenCurrent(new Set([update.query]), () => this.include([update]))
+  }
+
+  private include(updates: Queued<Query, Answer>["updates"]): void {
+    for (const update of updates) update.stage = "included"
+    this.display.show()
   }
 
   private leave(updates: Queued<Query, Answer>["updates"], whenShown: () => void): void {

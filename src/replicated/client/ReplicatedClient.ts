@@ -174,7 +174,7 @@ export const makeRouted: (
     const context = yield* Effect.context<never>()
     const { after } = yield* Timers
     const stall = yield* makeReport(Effect.runForkWith(context))
-    const tokens = options.userToken && (yield* UserTokens.make(options.userToken))
+    const tokens = options.userToken && (yield* UserTokens.make(options.userToken, stall.reporter()))
     const home = yield* ofCluster(transports, options, stall, tokens)
     const connect: Connect = (partition, scope) => {
       const own = { ...Struct.pick(options, ["timeout"]), ...transportTo && { transportTo }, cluster: partition().id }
@@ -184,10 +184,13 @@ export const makeRouted: (
     const router = new Router(home, connect, yield* Scope.fork(yield* Effect.scope, "parallel"))
     const { all: routed, caughtUp } = new RoutedQueries(router, after)
     const all = withFreshHeaders(routed)
-    const client: ReplicatedClientService = {
-      ...home,
+    const requests: Pick<ReplicatedClientService, "call" | "query"> = {
       call: (procedure) => router.send(procedure, ({ call }) => call(procedure)),
       query: (procedure, consistency) => router.send(procedure, ({ query }) => query(procedure, consistency)),
+    }
+    const client: ReplicatedClientService = {
+      ...home,
+      ...tokens?.tying(requests) ?? requests,
       live: (procedure) => Stream.flattenIterable(all((follow) => follow([procedure]))),
       liveQueries: { all, caughtUp, stall: stall.changes },
       watch: router.watch,

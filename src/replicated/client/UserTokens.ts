@@ -10,6 +10,7 @@ import { Timers } from "../../internal/time/Timers.ts"
 import type { Exit } from "../wire/calls.ts"
 import type { Procedure } from "./calls.ts"
 import { Unavailable } from "./errors.ts"
+import { asOneUser, ownerAt, untie } from "./owners.ts"
 import type { ReplicatedClientService } from "./ReplicatedClientService.ts"
 import type { Listener, Transport } from "./Transport.ts"
 
@@ -29,13 +30,17 @@ export class UserTokens {
     this.users = users
   }
 
-  static readonly make: (getToken: GetToken) => Effect.Effect<UserTokens, never, Scope.Scope> = Effect.fnUntraced(
-    function* (getToken) {
+  /** `onStall` hears why requests wait for a token, and when they no longer do. */
+  static readonly make: (
+    getToken: GetToken,
+    onStall: (problem: string | undefined) => void,
+  ) => Effect.Effect<UserTokens, never, Scope.Scope> = Effect.fnUntraced(
+    function* (getToken, onStall) {
       const clock = yield* Clock.Clock
       const { after } = yield* Timers
       const fork = Effect.runForkWith(yield* Effect.context<never>())
       const user = yield* SubscriptionRef.make(0)
-      const tokens = new Tokens(getToken, { after, nowMs: () => clock.currentTimeMillisUnsafe() })
+      const tokens = new Tokens(getToken, { after, nowMs: () => clock.currentTimeMillisUnsafe() }, onStall)
       tokens.subscribe(({ identity }, isNewUser) => isNewUser && fork(SubscriptionRef.set(user, identity)))
       const made = new UserTokens(tokens, SubscriptionRef.changes(user))
       yield* Effect.addFinalizer(() => Effect.andThen(Effect.sync(() => made.close()), PubSub.shutdown(user.pubsub)))
@@ -43,7 +48,26 @@ export class UserTokens {
     },
   )
 
-  readonly refresh: Effect.Effect<void> = Effect.sync(() => this.tokens.refresh())
+  readonly refresh: Effect.Effect<void> = Effect.suspend(() => {
+    this.tokens.refresh()
+    return untie(this.tokens)
+  })
+
+  /** Ties an effect to the present user. It gets a function that says whether another user has come since. */
+  asPresentUser<A, E, R>(use: (isOfFormerUser: () => boolean) => Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
+    const { tokens } = this
+    return asOneUser(Effect.flatMap(ownerAt(tokens), (owner) => use(() => tokens.isFormer(owner))))
+  }
+
+  /** Calls and reads that keep their user when they move to another partition. */
+  tying({ call, query }: Requests): Requests {
+    const tied = <A, E>(procedure: Procedure, request: Effect.Effect<A, E>) =>
+      takesToken(procedure) ? this.asPresentUser(() => request) : request
+    return {
+      call: (procedure) => tied(procedure, call(procedure)),
+      query: (procedure, consistency) => tied(procedure, query(procedure, consistency)),
+    }
+  }
 
   /** Why requests wait for a token, if the function that returns it fails. */
   get problem(): string | undefined {
@@ -100,7 +124,9 @@ export class UserTokens {
     const noToken = () => Effect.fail(new Unavailable({ problem: tokens.problem ?? "the user's token has not come" }))
     return Effect.gen({ self: this }, function* () {
       if (this.isClosed || !takesToken(procedure)) return yield* send(procedure)
-      const token = yield* Effect.timeoutOrElse(awaiting((then) => tokens.get(then)), { duration, orElse: noToken })
+      const owner = yield* ownerAt(tokens)
+      const first = awaiting((then) => tokens.get(then, owner))
+      const token = yield* Effect.timeoutOrElse(first, { duration, orElse: noToken })
       if (token === undefined) return yield* userChanged
       const answer = yield* sendWith(token)
       const exit = exitOf(answer)

@@ -103,7 +103,10 @@ class World {
   call(write: Write, isRefused: boolean): void {
     const apply = (answer: Answer) => ({ ...answer, appended: [...answer.appended, write.id] })
     this.writes.push(write)
-    const call = this.calls.begin(write.isOptimistic ? write.queries.map((query) => ({ query, apply })) : [])
+    const call = this.calls.begin(
+      write.isOptimistic ? write.queries.map((query) => ({ query, apply })) : [],
+      () => false,
+    )
     const answer = () => {
       if (!isRefused) return call.succeed(() => this.end(write))
       write.state = "failed"

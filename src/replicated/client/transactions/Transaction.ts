@@ -10,6 +10,7 @@ import { monotonicMs } from "../../../internal/time/monotonicMs.ts"
 import { maxAttemptMs } from "../../wire/limits.ts"
 import type { Listed } from "../../wire/transactions.ts"
 import type { QueryError } from "../errors.ts"
+import { asOneUser } from "../owners.ts"
 import { ReplicatedClient } from "../ReplicatedClient.ts"
 import { Again, Attempt, type Participant, type Stop, TransactionAborted, type TransactionError } from "./Attempt.ts"
 import * as Batches from "./batches.ts"
@@ -125,7 +126,7 @@ export const run: {
     return Effect.withFiber((fiber) => {
       checkOptions("Transaction.run", options, { timeout: "duration", retryFor: "duration" }, "all")
       const outer = fiber.getRef(Current)
-      return outer === undefined ? attempts(body, options) : within(outer, body)
+      return outer === undefined ? asOneUser(attempts(body, options)) : within(outer, body)
     })
   },
 )
