@@ -86,7 +86,7 @@ export class Core implements ViewParts {
       if (result instanceof SynodError) this.noteError(result)
       if (writtenAt === undefined) return then(result)
       this.writtenMs.set(writtenAt, this.host.nowMs())
-      this.awaitShown(writtenAt, dueMs, (shown) => then(result, shown))
+      this.awaitShown(writtenAt, invocation.target, dueMs, (shown) => then(result, shown))
     }
     const owner = origin?.owner ?? this.tokens.owner()
     if (this.closed === undefined) return this.calls.make(invocation, { owner, leftMs }, finish)
@@ -111,7 +111,7 @@ export class Core implements ViewParts {
   }
 
   /** The call has taken effect, so it succeeds at its deadline even if the live queries are not back. */
-  private awaitShown(route: Route, dueMs: number, then: (shown?: Promise<void>) => void): void {
+  private awaitShown(route: Route, target: string, dueMs: number, then: (shown?: Promise<void>) => void): void {
     let onShown: () => void = then
     const cancelDeadline = this.host.after(
       Math.max(0, dueMs - this.host.nowMs()),
@@ -120,7 +120,7 @@ export class Core implements ViewParts {
     this.liveQueries.whenShown(route, () => {
       cancelDeadline()
       onShown()
-    })
+    }, target)
   }
 
   private takeToken(token: Token, isNewUser: boolean): void {

@@ -93,6 +93,7 @@ interface Waiter {
   readonly write: number
   readonly queries: Set<Query>
   readonly route: Route
+  readonly target: string | undefined
   /** Whether it still waits for the queries of other partitions. */
   isPatient: boolean
   readonly resume: () => void
@@ -144,8 +145,11 @@ export class LiveQueries {
     this.proceed()
   }
 
-  /** Calls back once all queries show a call that was answered at this route. Returns a function that gives up. */
-  whenShown(route: Route, then: () => void): Cancel {
+  /**
+   * Calls back once all queries show a call that was answered at this route. It leaves out those that are late, unless they have
+   * the call's own target. Returns a function that gives up.
+   */
+  whenShown(route: Route, then: () => void, target?: string): Cancel {
     const resume = () => {
       cancel()
       then()
@@ -154,7 +158,8 @@ export class LiveQueries {
       cancelPatience()
       this.waiters.delete(waiter)
     }
-    const waiter: Waiter = { write: ++this.writes, queries: new Set(this.queries), route, isPatient: true, resume }
+    const queries = new Set(this.queries)
+    const waiter: Waiter = { write: ++this.writes, queries, route, target, isPatient: true, resume }
     const cancelPatience = this.with.host.after(maxHoldMs, () => {
       waiter.isPatient = false
       this.proceed()
@@ -164,7 +169,7 @@ export class LiveQueries {
     return cancel
   }
 
-  /** Asks the home about the queries of a partition that cannot be reached. It knows if that one is gone. */
+  /** Asks the home about the queries of a partition that cannot be reached. It knows if that one is gone. They stay missing there. */
   recall(route: Route): void {
     const { router } = this.with
     if (route === router.home) return
@@ -172,7 +177,6 @@ export class LiveQueries {
       query.outage = query.problem
       router.forget(query.invocation)
       this.leave(query)
-      this.feedOf(query).missing.delete(query)
       query.hints = 0
       query.route = router.home
       query.route.ask(query)
@@ -326,14 +330,15 @@ export class LiveQueries {
     if (waiter.queries.size === 0 && this.waiters.has(waiter)) waiter.resume()
   }
 
-  private isAwaited(query: Query, { isPatient, route, write }: Waiter): boolean {
+  private isAwaited(query: Query, { isPatient, route, target, write }: Waiter): boolean {
     const { first, isBehind, result, stage, writes } = query
-    if (stage === "ended" || isBehind) return false
+    if (stage === "ended") return false
     // It shows nothing, and its first answer will be new enough.
     if (result === undefined && stage === "asking" && query.problem && !query.route.isSent(query)) {
       return false
     }
-    if (query.route !== route && (!isPatient || query.problem !== undefined)) return false
+    const isLate = isBehind || (query.route !== route && (!isPatient || query.problem !== undefined))
+    if (isLate && query.invocation.target !== target) return false
     return stage === "asking" || writes < write || first !== undefined || this.feedOf(query).held.has(query)
   }
 }

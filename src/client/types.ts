@@ -110,7 +110,12 @@ export type JsonOf<A> = unknown extends A ? A
   : A extends ReadonlyArray<infer Item> ? Item[] extends A ? ReadonlyArray<JsonOf<Item>> : JsonOfParts<A>
   : JsonOfParts<A>
 
-type JsonOfParts<A> = { readonly [Name in keyof A]: JsonOf<Required<A>[Name]> }
+type JsonOfParts<A> = {
+  readonly [Name in keyof A]: JsonOf<Required<A>[Name]> | (undefined extends A[Name] ? HiddenNull : never)
+}
+
+/** Without `exactOptionalPropertyTypes`, the type of an optional field does not say whether it may be `undefined`. */
+type HiddenNull = { readonly field: undefined } extends { readonly field?: true } ? null : never
 
 type Encoded<S> = S extends Schema.Constraint ? JsonOf<S["Encoded"]> : never
 

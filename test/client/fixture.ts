@@ -31,6 +31,8 @@ export class Device {
   sleptMs = 0
   /** The socket breaks in place of the next response that this picks. */
   losesNext: ((response: Response) => boolean) | undefined
+  /** How long a request is held up on its way. */
+  delayMsOf: (request: Request) => number = () => 0
   readonly host: Host
 
   constructor(world: Host) {
@@ -93,7 +95,10 @@ export class Device {
     this.lines.add(line)
     const send = (request: Request) => {
       this.sent.push(request)
-      if (!line.isDead) socket.send(JSON.parse(JSON.stringify(request)))
+      const deliver = () => line.isDead || socket.send(JSON.parse(JSON.stringify(request)))
+      const delayMs = this.delayMsOf(request)
+      if (delayMs === 0) deliver()
+      else world.after(delayMs, deliver)
     }
     return { send, close }
   }

@@ -143,6 +143,47 @@ it(
 )
 
 it(
+  "shows one moment of a partition that has been down",
+  inShop(function* () {
+    const { synod } = yield* openPage({ timeoutMs: 600_000 })
+    const { crash, nodes, restart } = yield* Effect.provide(TestCluster, (yield* TestCluster).other("partition-1"))
+    const shelves = shops.map((shop) => synod.Shelf({ shop, name: "top" }))
+    const addOne = () => Promise.all(shelves.map(({ Add }) => Add({ count: 1 })))
+    yield* wait(addOne())
+    const mixed: Array<unknown> = []
+    for (const { Count, Stock } of shelves) {
+      const pair = [Count.live(), Stock.live()]
+      yield* wait(Promise.all(pair.map(({ ready }) => ready())))
+      const compare = () =>
+        new Set(pair.map(({ get }) => get().data)).size === 1 || mixed.push(pair.map(({ get }) => get()))
+      for (const live of pair) live.subscribe(compare)
+    }
+    for (let outage = 0; outage < 3; outage++) {
+      yield* Effect.forEach(nodes, crash)
+      const calls = addOne()
+      yield* Effect.sleep("10 seconds")
+      yield* Effect.forEach(nodes, restart, { concurrency: "unbounded" })
+      yield* wait(calls)
+    }
+    expect(mixed).toEqual([])
+  }, { partitions: 2 }),
+)
+
+it(
+  "resolves a call only when a query of its actor shows it, although the others have left that one behind",
+  inShop(function* () {
+    const { device, synod } = yield* openPage()
+    const { Add, Count, Stock } = synod.Shelf(key)
+    const shown = [record(Count.live()), record(Stock.live())]
+    yield* wait(Add({ count: 1 }))
+    device.delayMsOf = (request) => "procedure" in request && request.procedure === "Count" ? 5000 : 0
+    device.cut()
+    yield* wait(Add({ count: 1 }))
+    expect(shown.map((all) => all.at(-1)?.data)).toEqual([2, 2])
+  }),
+)
+
+it(
   "shows the first rows of a list without gaps or repeats, whatever is written and loaded meanwhile",
   inShop(function* () {
     const { device, synod } = yield* openPage()
