@@ -7,6 +7,7 @@
 import process from "node:process"
 import { Console, Effect, type Scope, type Stdio } from "effect"
 import type { Spawner } from "../internal/Process.ts"
+import { guardExits } from "../internal/strays/exits.ts"
 import { type Subject, WorkerPool } from "../testing/campaign/mod.ts"
 import { partsOf } from "../testing/campaign/services/Suite.ts"
 import { Extensions } from "./Extensions.ts"
@@ -20,13 +21,23 @@ export const denied = ["net", "write", "run", "ffi"]
 export const isSandboxed = (): boolean =>
   denied.every((name) => Reflect.get(Object(globalThis), "Deno")?.permissions.querySync({ name }).state === "denied")
 
+const refuseExit = (): never => {
+  throw new Error("it may not end the process of a search")
+}
+
+/** In a sandbox, what was denied may throw from any callback, and the program may want to give up over that. */
+const contained = <A, E, R>(worker: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> => {
+  process.on("uncaughtException", () => {})
+  return Effect.ensuring(worker, Effect.sync(guardExits(refuseExit)))
+}
+
 /** Keeps a worker going although the program prints among the verdicts, or leaves a refused promise behind. */
 export const undisturbed = <A, E, R>(worker: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
   Effect.suspend(() => {
     const own = { ...console }
     for (const method of Object.keys(own)) Reflect.set(console, method, () => {})
     process.on("unhandledRejection", () => {})
-    return Effect.provideService(worker, Console.Console, own)
+    return Effect.provideService(isSandboxed() ? contained(worker) : worker, Console.Console, own)
   })
 
 /** Starts workers when they get their first day. */

@@ -37,3 +37,15 @@ it("lets the code of a job have no effect outside", async () => {
   expect([code, existsSync(`${cwd}/charged`)]).toEqual([1, false])
   expect(out).toContain("The result of Charge was drawn from its Schemas")
 })
+
+it.each([
+  ["throws from a callback", 'createWriteStream("charged").end(id)', "the code of the job Charge"],
+  ["ends its process", "exit(1)", "the code of jobs, because its sandbox has failed"],
+])("gives a verdict although the code of a job %s", async (_, statement, gap) => {
+  const imports = 'import { createWriteStream } from "node:fs"\nimport { exit } from "node:process"\n'
+  const source = booking.replace("const request =", `${statement}\n    const request =`)
+  const cwd = projectWith(imports + source.replace("invariants, standIns, scenarios })", "scenarios })"))
+  const { code, err, out } = await output(`${cwd}/main.ts`, ["check", "--only", "actors", "--minutes", "0.15"], cwd)
+  expect(code, out + err).toBe(0)
+  expect(out).toContain(gap)
+})

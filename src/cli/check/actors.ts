@@ -5,13 +5,13 @@
  */
 import { basename } from "node:path"
 import process from "node:process"
-import { Effect, Option, type Scope } from "effect"
+import { type Context, Effect, Option, type Scope, Struct } from "effect"
 import { counted } from "../../internal/counted.ts"
 import * as Process from "../../internal/Process.ts"
 import { hasActors } from "../../serve/services.ts"
 import { Finding as Commands, type Subject } from "../../testing/campaign/mod.ts"
 import type { Finding } from "../../testing/stories/Finding.ts"
-import { problemWithProgram } from "../../testing/stories/Program.ts"
+import { jobsOf, problemWithProgram, type Program } from "../../testing/stories/Program.ts"
 import { Extensions } from "../Extensions.ts"
 import { printNotice } from "../output.ts"
 import { write } from "../pipes.ts"
@@ -19,7 +19,7 @@ import { denied } from "../sandbox.ts"
 import * as Self from "../self.ts"
 import { type Chosen, Contradiction, traced } from "../simulate.ts"
 import { type ActorsJob, Searched, Told } from "./actorsWorker.ts"
-import { Found, type Search } from "./Search.ts"
+import { Found, type Line, type Search, type Work } from "./Search.ts"
 
 export interface Options extends Pick<Chosen, "showsStates" | "trace"> {
   readonly from: number
@@ -30,21 +30,30 @@ const turnsAlone = 5
 
 const mark = '"_tag":'
 
-const start = (flags: ReadonlyArray<string>) => {
+/** A turn should take a second. One that takes this long has met a loop. */
+const maxTurn = "30 seconds"
+
+/** How a worker runs. */
+interface Mode {
+  readonly flags: ReadonlyArray<string>
+  readonly followsJobs: boolean
+}
+
+const sandbox = denied.map((name) => `--deny-${name}`)
+const plain: Mode = { flags: [], followsJobs: false }
+
+/** The modes to try in turn. A job's code may end or block its worker, and a program may need more than a sandbox just to load. */
+const modesOf = (program: Program): ReadonlyArray<Mode> => {
+  if (process.versions.deno === undefined) return [plain]
+  const hasOwnCode = jobsOf(program).size > (program.standIns ?? []).length
+  const following = hasOwnCode ? [{ flags: sandbox, followsJobs: true }] : []
+  return [...following, { flags: sandbox, followsJobs: false }, plain]
+}
+
+const start = ({ flags }: Mode) => {
   const { args, command } = Self.command()
   const worker = Process.start({ command, args: [...args.toSpliced(-1, 0, ...flags), Self.jobsName] })
   return Effect.acquireRelease(worker, ({ kill }) => Effect.ignore(kill))
-}
-
-const takeTurn = (worker: Process.Process, job: ActorsJob) =>
-  Effect.andThen(worker.say(job), worker.hear(Searched, mark))
-
-/** Starts a worker, and lets it take its first turn. A program may need more than the sandbox allows just to load. */
-const begin = (job: ActorsJob) => {
-  const within = (flags: ReadonlyArray<string>) =>
-    Effect.flatMap(start(flags), (worker) => Effect.map(takeTurn(worker, job), (first) => [worker, first] as const))
-  if (process.versions.deno === undefined) return within([])
-  return Effect.catchTag(within(denied.map((name) => `--deny-${name}`)), "ProcessFailed", () => within([]))
 }
 
 const indented = (lines: ReadonlyArray<string>): ReadonlyArray<string> => lines.map((line) => line && `  ${line}`)
@@ -52,6 +61,8 @@ const indented = (lines: ReadonlyArray<string>): ReadonlyArray<string> => lines.
 const inWords = (finding: Finding, { showsStates }: Options): ReadonlyArray<string> => {
   const program = basename(Self.program())
   const imports = finding.imports.join(", ")
+  const needed = finding.neededStandIns.join(", ")
+  const lack = `It runs no job's own code, so it fails only once you pass it standIns for ${needed}.`
   return [
     finding.what,
     ...indented(finding.story),
@@ -59,6 +70,7 @@ const inWords = (finding: Finding, { showsStates }: Options): ReadonlyArray<stri
     ...finding.notes,
     "",
     `This test fails until the bug is fixed. Put it beside ${program}, which must export ${imports}:`,
+    ...needed === "" ? [] : [lack],
     "",
     ...indented(finding.test.split("\n")),
     "",
@@ -71,13 +83,94 @@ const found = Effect.fnUntraced(function* (worker: Process.Process, problem: str
   yield* printNotice(`actors failed:\n  ${problem.split("\n", 1)[0]}\nAgain:   ${again}`)
   const report = Effect.fnUntraced(function* () {
     const { finding } = yield* Effect.andThen(worker.say({}), worker.hear(Told, mark))
-    const { imports: _, trace, ...data } = finding
+    const data = Struct.omit(finding, ["imports", "trace"])
     const words = [...inWords(finding, options), `Again:   ${again}`].join("\n")
     const file = Option.getOrElse(options.trace, () => "actors.trace.json")
-    return yield* traced({ words, data: { search: "actors", ...data, again } }, file, write(file, trace))
+    return yield* traced({ words, data: { search: "actors", ...data, again } }, file, write(file, finding.trace))
   })
   return yield* new Found({ report })
 })
+
+/** The search in one worker after another, until one lasts. */
+class ActorsSearch implements Search {
+  readonly turnsAlone = turnsAlone
+  readonly #options: Options
+  readonly #context: Context.Context<Process.Spawner | Scope.Scope>
+  /** The present mode, and those that are left. */
+  #modes: ReadonlyArray<Mode>
+  #worker: Process.Process | undefined
+  #latest: Searched | undefined
+  #isBusy = false
+  readonly #gaps: Array<Line> = []
+
+  constructor(modes: ReadonlyArray<Mode>, options: Options, context: Context.Context<Process.Spawner | Scope.Scope>) {
+    this.#modes = modes
+    this.#options = options
+    this.#context = context
+  }
+
+  next(): Work<number> | undefined {
+    const [mode] = this.#modes
+    if (this.#isBusy || mode === undefined) return undefined
+    this.#isBusy = true
+    return this.#turn(mode).pipe(
+      Effect.timeout(maxTurn),
+      Effect.catchTags({
+        ProcessFailed: (failure) => this.#afterCrash(mode, failure),
+        TimeoutError: () => this.#afterStall(mode),
+      }),
+      Effect.map(() => {
+        this.#isBusy = false
+        return this.#latest?.reached ?? 0
+      }),
+    )
+  }
+
+  progress(): string {
+    return `${counted(this.#latest?.steps ?? 0, "step")} of actors`
+  }
+
+  verdict(): ReadonlyArray<Line> {
+    return [...this.#latest?.verdict ?? [["unfinished", "actors: the search has not reported a step"]], ...this.#gaps]
+  }
+
+  #turn(mode: Mode) {
+    return Effect.gen({ self: this }, function* () {
+      const worker = this.#worker ??= yield* Effect.provideContext(start(mode), this.#context)
+      const job: ActorsJob = { search: "actors", seed: this.#options.from, followsJobs: mode.followsJobs }
+      const report = yield* Effect.andThen(worker.say(job), worker.hear(Searched, mark))
+      this.#latest = report
+      if (report.problem !== undefined) return yield* found(worker, report.problem, this.#options)
+    })
+  }
+
+  /** Only a program that cannot begin in a sandbox leaves it. */
+  #afterCrash(mode: Mode, failure: Process.ProcessFailed): Effect.Effect<void, Process.ProcessFailed> {
+    if (!mode.followsJobs && (mode === plain || this.#latest !== undefined)) return Effect.fail(failure)
+    if (mode.followsJobs) {
+      this.#gaps.push(["notJudged", "actors: the code of jobs, because its sandbox has failed; give them stand-ins"])
+    }
+    return this.#goOn(this.#modes.slice(1))
+  }
+
+  #afterStall({ followsJobs }: Mode): Effect.Effect<void> {
+    const stall = `a step took over ${maxTurn}`
+    this.#gaps.push(
+      followsJobs
+        ? ["notJudged", `actors: the code of jobs, because ${stall}; give them stand-ins`]
+        : ["unfinished", `actors: ${stall}; look for an endless loop in a handler or a stand-in`],
+    )
+    return this.#goOn(followsJobs ? this.#modes.slice(1) : [])
+  }
+
+  #goOn(modes: ReadonlyArray<Mode>): Effect.Effect<void> {
+    const worker = this.#worker
+    this.#modes = modes
+    this.#worker = undefined
+    if (modes.length > 0) this.#latest = undefined
+    return worker === undefined ? Effect.void : Effect.ignore(worker.kill)
+  }
+}
 
 /** The search, if one of the subjects is a type of actor of this program. It then runs all of them. */
 export const actors = Effect.fnUntraced(function* (subjects: ReadonlyArray<Subject>, options: Options) {
@@ -86,30 +179,10 @@ export const actors = Effect.fnUntraced(function* (subjects: ReadonlyArray<Subje
   if (problem !== undefined) return yield* new Contradiction({ problem })
   const tested = program.services.filter(({ name }) => subjects.some(({ tested }) => tested?.service.name === name))
   if (!hasActors(tested)) return []
-  const context = yield* Effect.context<Process.Spawner | Scope.Scope>()
-  const job = { search: "actors", seed: options.from } as const
-  let worker: Process.Process | undefined
-  let latest: Searched | undefined
-  let isBusy = false
-  const turn = Effect.gen(function* () {
-    const [own, report] = worker === undefined
-      ? yield* Effect.provideContext(begin(job), context)
-      : [worker, yield* takeTurn(worker, job)] as const
-    worker = own
-    latest = report
-    if (report.problem !== undefined) return yield* found(own, report.problem, options)
-    isBusy = false
-    return report.reached
-  })
-  const search: Search = {
-    turnsAlone,
-    next() {
-      if (isBusy) return undefined
-      isBusy = true
-      return turn
-    },
-    progress: () => `${counted(latest?.steps ?? 0, "step")} of actors`,
-    verdict: () => latest?.verdict ?? [["unfinished", "actors: the search has not reported a step"]],
-  }
+  const search: Search = new ActorsSearch(
+    modesOf(program),
+    options,
+    yield* Effect.context<Process.Spawner | Scope.Scope>(),
+  )
   return [search]
 })

@@ -8,6 +8,7 @@ import { placementOf } from "../../replicated/machine/service/Placement.ts"
 import { Coverage, type Subject } from "../../testing/campaign/mod.ts"
 import { atRestInWords } from "../../testing/campaign/services/Suite.ts"
 import { withReason } from "../../testing/campaign/unjudged.ts"
+import { isOfActors } from "../../testing/stories/world/requests.ts"
 import type { Extensions } from "../Extensions.ts"
 import type { Priorities } from "./priorities.ts"
 import type { Line } from "./Search.ts"
@@ -36,8 +37,9 @@ function* unjudgedLines(
   const isOfProgram = (name: string) => subjects.some((one) => one.name === name && one.tested !== undefined)
   const ofProgram = all.filter(({ subject }) => isOfProgram(subject))
   const isJudgedByProgram = (what: string) => ofProgram.some(({ judged }) => (judged?.[what]?.times ?? 0) > 0)
-  // The search over actors judges these.
-  const atRest = new Set(invariants.map(atRestInWords))
+  // The search over actors judges these. It makes no calls of plain services.
+  const ofActors = invariants.filter(({ services }) => services.every(isOfActors))
+  const atRest = new Set(ofActors.map(atRestInWords))
   for (const what of new Set(all.flatMap(Coverage.unjudged)).difference(atRest)) {
     const lacking = all.filter((one) => Coverage.unjudged(one).includes(what)).map(({ subject }) => subject)
       .filter((name) => !(isOfProgram(name) && isJudgedByProgram(what)))

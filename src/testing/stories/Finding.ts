@@ -8,11 +8,12 @@ import { counted } from "../../internal/counted.ts"
 import { violated } from "../../internal/invariant.ts"
 import { Trace } from "../../trace/mod.ts"
 import { differenceOnCluster } from "./onCluster.ts"
+import { replay } from "./search/rest.ts"
 import { shrink } from "./search/shrink.ts"
-import { importsOf, testOf } from "./telling/test.ts"
+import { importsOf, recordedStoryOf, testOf } from "./telling/test.ts"
 import { traceOf } from "./telling/trace.ts"
 import { statesInWords, storyInWords } from "./telling/words.ts"
-import { type Rules, trapped } from "./world/Rules.ts"
+import { Rules, trapped } from "./world/Rules.ts"
 import { pathTo, type World } from "./world/World.ts"
 
 const lines = Schema.Array(Schema.String)
@@ -31,6 +32,8 @@ export const Finding = Schema.Struct({
   /** The source of a test, and the names that it imports from the program. */
   test: Schema.String,
   imports: lines,
+  /** The jobs that need a stand-in before that test can fail. */
+  neededStandIns: lines,
   trace: Schema.String,
 })
 export type Finding = typeof Finding.Type
@@ -53,6 +56,15 @@ const noteOnCluster = ({ depth }: World, difference: string | undefined): string
     : `A test cluster has not done the same, so this may be a fault of the search: ${difference}`
 }
 
+/** A recorded job takes no step beyond the story, but endless work or the way to rest may need some. */
+const neededStandIns = Effect.fnUntraced(function* (rules: Rules, world: World) {
+  const story = recordedStoryOf(rules, world)
+  const { recordedJobs = [] } = story
+  if (recordedJobs.length === 0) return []
+  const ofTest = yield* Rules.make({ ...rules.program, recordedJobs, runJobs: [] })
+  return trapped(() => replay(ofTest, story)).problem === undefined ? recordedJobs : []
+})
+
 /** Shrinks the story of a world with a problem, and repeats it on a cluster. The test imports the program from `module`. */
 export const findingOf = Effect.fnUntraced(
   function* (rules: Rules, found: World, module: string): Effect.fn.Return<Finding> {
@@ -68,6 +80,7 @@ export const findingOf = Effect.fnUntraced(
       states: statesInWords(world),
       test: testOf(rules, world, problem, module),
       imports: importsOf(rules),
+      neededStandIns: yield* neededStandIns(rules, world),
       trace: Trace.encode(traceOf(world, problem)),
     }
   },

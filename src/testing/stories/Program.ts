@@ -14,19 +14,25 @@ import type { Services } from "../../serve/services.ts"
 export type Scenarios = { readonly [name: string]: Effect.Effect<unknown, unknown, ReplicatedClient | Scope.Scope> }
 
 /** Actors, and what must hold for them. */
-export interface Program {
+export interface Actors {
   readonly services: Services
   /** Default: none. */
   readonly invariants?: ReadonlyArray<Invariant> | undefined
   /** Default: none. */
   readonly standIns?: ReadonlyArray<StandIn> | undefined
+}
+
+/** Actors as a search or a replay runs them. */
+export interface Program extends Actors {
   /** Default: none. */
   readonly scenarios?: Scenarios | undefined
   /**
    * The jobs without a stand-in whose own `run` may be used, up to its first promise. The others end with results that are
-   * drawn from their Schemas. Default: none.
+   * drawn from their Schemas. That code is made to act on the outside, so name it only in a sandbox. Default: none.
    */
   readonly runJobs?: ReadonlyArray<string> | undefined
+  /** As in a `Story`. */
+  readonly recordedJobs?: ReadonlyArray<string> | undefined
 }
 
 /** The names of the jobs that its actors use. */
@@ -35,12 +41,8 @@ export const jobsOf = ({ services }: Program): ReadonlySet<string> =>
 
 /** What is wrong with a program's stand-ins or scenarios, and the cure; `undefined` if nothing is. */
 export const problemWithProgram = (program: Program): string | undefined => {
-  const { runJobs = [], scenarios = {}, standIns = [] } = program
-  const jobs = jobsOf(program)
+  const { scenarios = {}, standIns = [] } = program
   const [unfit] = Object.entries(scenarios).find(([, scenario]) => !Effect.isEffect(scenario)) ?? []
   if (unfit !== undefined) return `the scenario "${unfit}" is not an Effect; write it with Effect.gen`
-  const stray = runJobs.find((name) => !jobs.has(name))
-  return stray === undefined
-    ? problemWithStandIns(standIns, jobs)
-    : `no actor uses the job "${stray}"; remove it from runJobs`
+  return problemWithStandIns(standIns, jobsOf(program))
 }

@@ -40,7 +40,7 @@ export interface Wait {
   readonly ms: number
 }
 
-/** The attempt at a job makes its next call, gives way to another attempt, or ends the job. */
+/** The attempt at a job makes its next call, gives way to another attempt, or ends the job. Time passes if it sleeps first. */
 export interface OfJob {
   readonly _tag: "JobCall" | "JobAgain" | "JobEnd"
   readonly of: Address
@@ -49,6 +49,18 @@ export interface OfJob {
   readonly index?: number
   /** How it ends, as the JSON of a `Result`. Default: as its code says. */
   readonly result?: Schema.Json
+  /** Which call arrives, if the attempt has made several at once. Default: 0. */
+  readonly branch?: number
+  /** The job has been cancelled, but this call was already on its way. Default: false. */
+  readonly isLate?: boolean
+  /** The call of a recorded job. */
+  readonly call?: RecordedCall
+}
+
+/** A call that a job's code has made. If the answer differs now, nobody knows what that attempt does next. */
+export interface RecordedCall extends Omit<Call, "_tag"> {
+  readonly idempotencyKey?: string
+  readonly answer: Schema.Json
 }
 
 /** One thing that happens to a program's actors. */
@@ -58,6 +70,8 @@ export type Step = Call | Message | Timer | Wait | OfJob
 export interface Story {
   /** Decides what handlers and jobs draw from `Random`. */
   readonly seed: number
+  /** Jobs whose own code calls actors or returns a value. Unless they have a stand-in, they take only the steps below. Default: none. */
+  readonly recordedJobs?: ReadonlyArray<string>
   readonly steps: ReadonlyArray<Step>
 }
 

@@ -25,7 +25,7 @@ import * as VirtualClock from "../simulation/VirtualClock.ts"
 import { stepInWords } from "./telling/words.ts"
 import { Chance, withHandlers } from "./world/Chance.ts"
 import { type Contents, contentsIn, contentsOf, textOfRow, type Waiting } from "./world/Contents.ts"
-import { isOfActors } from "./world/requests.ts"
+import { isOfActors, isReadOnly } from "./world/requests.ts"
 import { finishing, type Rules } from "./world/Rules.ts"
 import { pathTo, type Reached, startMs, type World } from "./world/World.ts"
 
@@ -122,7 +122,7 @@ const read = Effect.fnUntraced(function* (director: Director, service: Any) {
   return contentsIn(compile(service), director.states.get(service.name))
 })
 
-const take = Effect.fnUntraced(function* (director: Director, { catalog }: Rules, { last: { event } }: Reached) {
+const take = Effect.fnUntraced(function* (director: Director, { catalog }: Rules, { last: { event, step } }: Reached) {
   const client = yield* ReplicatedClient
   /** The job as the nodes offer it to workers. */
   const offered = Effect.fnUntraced(function* ({ entry: { id, service } }: Waiting) {
@@ -136,8 +136,11 @@ const take = Effect.fnUntraced(function* (director: Director, { catalog }: Rules
   switch (event._tag) {
     case "Called": {
       const { exit, job, request: { provided, ...request } } = event
-      if (job !== undefined) yield* offered(job)
-      const answer = yield* client.call(providing(request, provided))
+      if (job !== undefined && !("isLate" in step)) yield* offered(job)
+      const call = providing(request, provided)
+      const answer = isReadOnly(catalog, request)
+        ? (yield* client.query(call, "linearizable")).exit
+        : yield* client.call(call)
       const isSame = exit._tag === "Died" ? answer._tag === "Died" : Equal.equals(answer, exit)
       return isSame ? undefined : yield* Effect.fail(new Difference(`it answers ${JSON.stringify(answer)}`))
     }

@@ -10,6 +10,7 @@ import { Guided } from "../../../src/testing/stories/search/Guided.ts"
 import { Search } from "../../../src/testing/stories/search/Search.ts"
 import { shrink } from "../../../src/testing/stories/search/shrink.ts"
 import { kindOf } from "../../../src/testing/stories/Step.ts"
+import { recordedStoryOf } from "../../../src/testing/stories/telling/test.ts"
 import { Rules } from "../../../src/testing/stories/world/Rules.ts"
 import { storyOf, type World } from "../../../src/testing/stories/world/World.ts"
 import { type Bug, shopWith, Stock } from "./shop.ts"
@@ -35,8 +36,10 @@ it.live.each<[Bug, string, number]>([
     expect(world.problem?.what).toContain(what)
     expect(world.depth).toBeLessThanOrEqual(steps)
     expect(yield* differenceOnCluster(rules, world)).toBeUndefined()
-    expect(String(yield* Effect.exit(replayStory(shopWith(bug), storyOf(world))))).toContain(what)
-    expect(yield* Effect.exit(replayStory(shopWith(), storyOf(world)))).toEqual(Exit.void)
+    const replayed = ({ invariants, services }: Program) =>
+      Effect.exit(replayStory({ invariants, services }, recordedStoryOf(rules, world)))
+    expect(String(yield* replayed(shopWith(bug)))).toContain(what)
+    expect(yield* replayed(shopWith())).toEqual(Exit.void)
   }))
 
 it.live("a scenario shows a value that no call would draw, and one that fails leaves the search unfinished", () =>

@@ -10,7 +10,8 @@ import { type Call, kindOf, type Step } from "../Step.ts"
 import { textOfRow, textOfWaiting } from "../world/Contents.ts"
 import { dateOf, firing, nextTimers, type Rules } from "../world/Rules.ts"
 import { contents, type World } from "../world/World.ts"
-import { isQuiet, settle } from "./rest.ts"
+import { isQuiet } from "./drain.ts"
+import { settle } from "./rest.ts"
 import { oddnessOf } from "./shrink.ts"
 
 /** The most times that time passes or a timer fires in one order, and the most attempts at a job. */
@@ -24,10 +25,11 @@ type Visit = readonly [world: World, timers: number]
 
 /** Equal for worlds with the same future. */
 export const fingerprintOf = (world: World): string => {
-  const { attempts, draws, nowMs, remembered } = world
+  const { attempts, cancelled, draws, nowMs, remembered } = world
   const { rows, waiting } = contents(world)
   const maps = [...attempts, ...draws, ...remembered].map((pair) => JSON.stringify(pair)).sort()
-  const parts = [nowMs, ...rows.map(textOfRow), ...waiting.map(textOfWaiting), ...maps]
+  const late = cancelled.map(({ attempt, job }) => JSON.stringify([textOfWaiting(job), attempt]))
+  const parts = [nowMs, ...rows.map(textOfRow), ...waiting.map(textOfWaiting), ...maps, ...late]
   return createHash("sha1").update(parts.join("\n")).digest("base64")
 }
 

@@ -13,9 +13,10 @@ import { Chance } from "../world/Chance.ts"
 import { dateOf, firing, nextTimers, type Rules } from "../world/Rules.ts"
 import { changesOf, contents, pathTo, type Reached, storyOf, type World } from "../world/World.ts"
 import { Caller, type Offer } from "./Caller.ts"
+import { takeAny } from "./drain.ts"
 import { Novelty } from "./Novelty.ts"
 import { pick, pickByWeight } from "./picks.ts"
-import { settle, takeAny } from "./rest.ts"
+import { settle } from "./rest.ts"
 
 /** No run begins at a world that is deeper than this. */
 const maxDepth = 120
@@ -51,7 +52,7 @@ const likelihoods = {
   waitForTimer: 0.6,
 }
 
-const otherWaits = ["1 second", "1 minute", "20 minutes", "2 hours", "1 day", "40 days"] as const
+const otherWaits = ["1 second", "1 minute", "20 minutes", "2 hours", "1 day", "40 days", "1000 days"] as const
 
 /** How one run chooses its steps. */
 interface Habits {

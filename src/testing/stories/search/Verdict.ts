@@ -16,16 +16,18 @@ import { bounds, type Exhaustive } from "./Exhaustive.ts"
 export type Line = readonly [section: "proven" | "searched" | "unfinished" | "notJudged", text: string]
 
 /** What holds, and in which orders. */
-export const provenBy = ({ calls: menu, proven }: Exhaustive, { program }: Rules): ReadonlyArray<Line> => {
+export const provenBy = ({ calls: menu, proven }: Exhaustive, { program, unjudged }: Rules): ReadonlyArray<Line> => {
   if (proven.calls === 0 || menu.length === 0) return []
-  const claims = ["no handler dies", ...(program.invariants ?? []).map(({ name }) => name)]
+  const judged = (program.invariants ?? []).filter(({ isAtRest }) => isAtRest !== true || unjudged.size === 0)
+  const claims = ["no handler dies", ...judged.map(({ name }) => name)]
   const length = proven.calls === Infinity ? "any number" : `up to ${proven.calls}`
   const states = counted(proven.states, "state")
   const texts = [
     `actors: ${claims.join("; ")}`,
     `  in every order of ${length} of these calls, and of their messages, timers and jobs (${states}):`,
     ...Map.groupBy(menu, kindOf).values().map((alike) => `    ${alike.map(callInWords).join(", ")}`),
-    `  with at most ${bounds.timers} timers or waits, one repeated job at a time, and one seed for Random`,
+    `  with at most ${bounds.timers} timers or waits for a timer, one repeated job at a time, and one seed for Random;`,
+    "  no other time passes unless a job sleeps, and no call of a job arrives after its attempt has failed or was lost",
   ]
   return texts.map((text) => ["proven", text])
 }
@@ -59,7 +61,7 @@ export class Gaps {
   }
 
   get lines(): ReadonlyArray<Line> {
-    const { jobs, program } = this.#rules
+    const { jobs, program, unjudged } = this.#rules
     const unreached = program.services.filter(isOfActors).flatMap(proceduresOf).filter((name) =>
       !this.#reached.has(name)
     )
@@ -74,6 +76,7 @@ export class Gaps {
       ...unreached.map((name) => `${name}, which has never succeeded; a scenario can lead there`),
       ...this.#setAside.values().map((name) => `a retry of the message ${name}, which can fail and be set aside`),
       ...ofJobs,
+      ...unjudged,
     ]
     return texts.map((text) => ["notJudged", `actors: ${text}`])
   }

@@ -11,7 +11,7 @@ import { Chance } from "../world/Chance.ts"
 import { admit, callOf } from "../world/requests.ts"
 import { firing, nextTimers, type Rules } from "../world/Rules.ts"
 import type { World } from "../world/World.ts"
-import { drain } from "./rest.ts"
+import { drain } from "./drain.ts"
 
 /** Where a scenario has led, and why it has ended early, if it has. */
 export interface Played {
@@ -50,7 +50,7 @@ const playWith = (rules: Rules, scenario: Scenarios[string], seed: number): Play
     seed,
     nowMs: () => world.nowMs,
     sleepUntil: (dateMs) => world = sleep(rules, world, dateMs, dice),
-    answer: (call, context) => {
+    answer: ([{ call, context }]) => {
       if (world.problem !== undefined) return undefined
       const request = admit(rules.catalog, call, context)
       const next = typeof request === "string" ? undefined : rules.take(world, callOf(rules.catalog, request))
@@ -59,7 +59,7 @@ const playWith = (rules: Rules, scenario: Scenarios[string], seed: number): Play
         return undefined
       }
       world = drain(rules, next, dice)
-      return next.last.event.exit
+      return { branch: 0, exit: next.last.event.exit }
     },
   })
   return { world, obstacle: refusal ?? obstacleIn(outcome) }

@@ -8,7 +8,8 @@ import { type Leaf, leavesOf, mapLeaves } from "../../campaign/services/randomCa
 import { type Address, nameOf, placeOf, type Step } from "../Step.ts"
 import type { Rules } from "../world/Rules.ts"
 import { pathTo, type Reached, storyOf, type World } from "../world/World.ts"
-import { type Patience, replay, settle, shownSteps } from "./rest.ts"
+import { type Patience, shownSteps } from "./drain.ts"
+import { replay, settle } from "./rest.ts"
 
 /** The most stories to try. */
 const maxTrials = 3000
@@ -100,8 +101,10 @@ const linesOf = (world: World): Lines => {
 
 /** A trial waits only as long as its kind of problem needs, and less than a proof would. */
 const patienceFor = ({ depth, problem }: World): Patience => {
-  if (problem?.kind === "endless") return { chain: 100, timers: 0 }
-  return problem?.kind === "rest" ? { chain: 100, timers: 30 } : { chain: depth, timers: 0 }
+  if (problem?.kind === "endless") return { steps: 100, timers: 0, isTrial: true }
+  return problem?.kind === "rest"
+    ? { steps: 100, timers: 30, isTrial: true }
+    : { steps: depth, timers: 0, isTrial: true }
 }
 
 /** A world with the same problem, and a story from which no step can be left out. */

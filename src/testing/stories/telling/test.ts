@@ -3,9 +3,9 @@
  *
  * @module
  */
-import type { Schema } from "effect"
+import { type Schema, Struct } from "effect"
 import { isArray } from "../../../trace/words.ts"
-import type { Step } from "../Step.ts"
+import type { Step, Story } from "../Step.ts"
 import type { Rules } from "../world/Rules.ts"
 import { pathTo, type Problem, type Reached, type World } from "../world/World.ts"
 
@@ -22,11 +22,24 @@ const nameInLiteral = (name: string): string => {
   return /^[A-Za-z_$][\w$]*$/.test(name) ? name : JSON.stringify(name)
 }
 
-/** A test runs the code of a job only if that calls the cluster. Other jobs get their results written out. */
-const stepOf = ({ jobs }: Rules, { last: { event, step } }: Reached): Step =>
-  event._tag === "Ended" && step._tag === "JobEnd" && !jobs.hasStandIn(event.job) && !jobs.calling.has(step.job)
-    ? { ...step, result: JSON.parse(event.ending.result) }
-    : step
+/** The last step to a world. If a job's own code has decided it, it spells out what that has done, and when. */
+const stepsOf = ({ jobs }: Rules, { last: { before, event, step }, nowMs }: Reached): ReadonlyArray<Step> => {
+  const job = "job" in event ? event.job : undefined
+  if (job === undefined || !("job" in step) || jobs.hasStandIn(job)) return [step]
+  const sleep = nowMs > before.nowMs ? [{ _tag: "Wait", ms: nowMs - before.nowMs } as const] : []
+  if (event._tag === "Ended") return [...sleep, { ...step, result: JSON.parse(event.ending.result) }]
+  if (event._tag !== "Called") return [...sleep, step]
+  const { idempotencyKey } = event.request
+  const call = { ...Struct.omit(event.call, ["_tag"]), ...idempotencyKey !== undefined && { idempotencyKey } }
+  return [...sleep, { ...step, call: { ...call, answer: event.exit } }]
+}
+
+/** The story of a world in a form that needs no job's own code. */
+export const recordedStoryOf = (rules: Rules, world: World): Story => ({
+  seed: world.seed,
+  recordedJobs: [...rules.jobs.followed].sort(),
+  steps: pathTo(world).flatMap((one) => stepsOf(rules, one)),
+})
 
 /** The options of `main` that the test imports. */
 export const importsOf = ({ program: { invariants = [], standIns = [] } }: Rules): ReadonlyArray<string> => [
@@ -41,8 +54,11 @@ const titleOf = ({ kind, name }: Problem): string =>
 /** The source of the test. `module` is the path from which it imports the program. */
 export const testOf = (rules: Rules, world: World, problem: Problem, module: string): string => {
   const imports = importsOf(rules).join(", ")
-  const calling = [...rules.jobs.calling].sort()
-  const steps = pathTo(world).map((one) => `      ${literal(JSON.parse(JSON.stringify(stepOf(rules, one))))},`)
+  const { recordedJobs = [], seed, steps } = recordedStoryOf(rules, world)
+  const ofJobs = [
+    "    // The code of these jobs does not run here. If you fix the bug in one, give it a stand-in.",
+    `    recordedJobs: ${literal(recordedJobs)},`,
+  ]
   return [
     'import { test } from "node:test"',
     'import { replayStory } from "@synod/synod/testing"',
@@ -50,11 +66,11 @@ export const testOf = (rules: Rules, world: World, problem: Problem, module: str
     `import { ${imports} } from ${JSON.stringify(module)}`,
     "",
     `test(${JSON.stringify(titleOf(problem))}, () =>`,
-    ...calling.length > 0 ? ["  // The jobs in runJobs run their own code, up to its first promise."] : [],
-    `  replayStory({ ${imports}${calling.length > 0 ? `, runJobs: ${literal(calling)}` : ""} }, {`,
-    `    seed: ${world.seed},`,
+    `  replayStory({ ${imports} }, {`,
+    `    seed: ${seed},`,
+    ...recordedJobs.length > 0 ? ofJobs : [],
     "    steps: [",
-    ...steps,
+    ...steps.map((step) => `      ${literal(JSON.parse(JSON.stringify(step)))},`),
     "    ],",
     "  }).pipe(Effect.runPromise))",
   ].join("\n")

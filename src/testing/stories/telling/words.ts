@@ -164,11 +164,13 @@ const effectsOf = (world: Reached): ReadonlyArray<string> => {
 
 /** The last step to a world, and what it has changed. */
 export const stepInWords = (world: Reached): string => {
-  const { before, event } = world.last
+  const { before, event, step } = world.last
   const passed = durationInWords(world.nowMs - before.nowMs)
   if (event._tag === "Waited") return `the clock moves on by ${passed}`
   const effects = effectsOf(world).join("; ")
-  return `${world.nowMs > before.nowMs ? `${passed} later, ` : ""}${eventInWords(event)}${effects && `: ${effects}`}`
+  const later = world.nowMs > before.nowMs ? `${passed} later, ` : ""
+  const late = "isLate" in step ? "before its cancellation has stopped it, " : ""
+  return `${later}${late}${eventInWords(event)}${effects && `: ${effects}`}`
 }
 
 /** All steps to a world, each with its number. */

@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { Arbitrary, Cause, Effect, Exit, Option, Result, type Schema } from "effect"
+import { Arbitrary, Cause, Duration, Effect, Exit, Option, Predicate, Result, type Schema } from "effect"
 import { failure } from "../../../actors/jobs/failures.ts"
 import type { StandIn } from "../../../actors/jobs/StandIn.ts"
 import { type Work, worksOf } from "../../../actors/jobs/Work.ts"
@@ -19,9 +19,12 @@ import { fieldOf, idOfJob, type Waiting } from "./Contents.ts"
 import { admit, type Admitted, type Catalog } from "./requests.ts"
 import type { Attempt } from "./World.ts"
 
-/** The next thing that an attempt does. */
-export type Next =
-  | { readonly _tag: "Calls"; readonly request: Admitted }
+/** The next thing that an attempt does, and the date until which it sleeps before that. */
+export type Next = Action & { readonly dateMs: number }
+
+type Action =
+  /** Calls that were made concurrently may arrive in any order. */
+  | { readonly _tag: "Calls"; readonly requests: ReadonlyArray<Admitted> }
   /** With a success, or with an error that the job declares. */
   | { readonly _tag: "Answers"; readonly result: Schema.Json }
   /** With another error. */
@@ -30,6 +33,8 @@ export type Next =
   | { readonly _tag: "Outside"; readonly why: string }
   /** The search cannot follow it any further. */
   | { readonly _tag: "Unsupported"; readonly why: string }
+  /** Only the steps of a story say what it does. */
+  | { readonly _tag: "Recorded" }
 
 /** The result of a job that has used up its retries, and of one that was lost too often. Any job can end so. */
 export const givenUp: ReadonlyArray<Schema.Json> = [
@@ -81,12 +86,13 @@ interface Kind {
   readonly work: Work
   readonly run: StandIn["run"] | undefined
   readonly hasStandIn: boolean
+  readonly isRecorded: boolean
   readonly drawn: ReadonlyArray<Schema.Json>
 }
 
 export class Jobs {
-  /** The jobs whose own code has called the cluster. */
-  readonly calling: Set<string> = new Set()
+  /** The jobs without a stand-in whose own code has decided a step. */
+  readonly followed: Set<string> = new Set()
   /** Why the search could not follow a job to its end, by its name. */
   readonly gaps: Map<string, Extract<Next, { readonly why: string }>> = new Map()
   readonly #kinds: ReadonlyMap<string, Kind>
@@ -99,12 +105,13 @@ export class Jobs {
     this.#catalog = catalog
   }
 
-  static make({ runJobs = [], services, standIns = [] }: Program, catalog: Catalog): Effect.Effect<Jobs> {
+  static make(program: Program, catalog: Catalog): Effect.Effect<Jobs> {
+    const { recordedJobs = [], runJobs = [], services, standIns = [] } = program
     const kindOf = (work: Work) =>
       Effect.map(drawResults(work), (drawn): Kind => {
         const standIn = standIns.find(({ job }) => job.name === work.name)
         const run = standIn?.run ?? (runJobs.includes(work.name) ? work.run : undefined)
-        return { work, run, hasStandIn: standIn !== undefined, drawn }
+        return { work, run, hasStandIn: standIn !== undefined, isRecorded: recordedJobs.includes(work.name), drawn }
       })
     return Effect.map(Effect.forEach(new Set(services.flatMap(worksOf)), kindOf), (kinds) => new Jobs(kinds, catalog))
   }
@@ -124,7 +131,7 @@ export class Jobs {
     return cached(this.#nexts, key, () => {
       const next = this.#run(job, attempt, beganMs)
       if ("why" in next && this.gaps.get(attempt.job)?._tag !== "Unsupported") this.gaps.set(attempt.job, next)
-      if (next._tag === "Calls" && !this.hasStandIn(job)) this.calling.add(attempt.job)
+      if (tellsMore(next) && !this.hasStandIn(job)) this.followed.add(attempt.job)
       return next
     })
   }
@@ -145,46 +152,79 @@ export class Jobs {
   }
 
   #run(job: Waiting, { answers, number }: Attempt, beganMs: number): Next {
-    const { run, work } = this.#kindOf(job)
-    if (run === undefined) return { _tag: "Outside", why: "it has no stand-in" }
-    if (answers.length >= maxCalls) return { _tag: "Unsupported", why: `an attempt makes ${maxCalls} calls or more` }
+    const { isRecorded, run, work } = this.#kindOf(job)
+    const atOnce = (action: Action): Next => ({ ...action, dateMs: beganMs })
+    if (run === undefined) {
+      return atOnce(isRecorded ? { _tag: "Recorded" } : { _tag: "Outside", why: "it has no stand-in" })
+    }
+    if (answers.length >= maxCalls) {
+      return atOnce({ _tag: "Unsupported", why: `an attempt makes ${maxCalls} calls or more` })
+    }
     const id = idOfJob(job)
     const left = [...answers]
     let nowMs = beganMs
-    let asked: Admitted | string | undefined
+    let sleptMs = 0
+    let asked: ReadonlyArray<Admitted | string> | undefined
     const code = Effect.flatMap(work.payloads().decode(job.payload), (payload) => run(payload, { id, attempt: number }))
     const outcome = runAlone(code, {
       seed: foldValue(number, id),
       nowMs: () => nowMs,
-      sleepUntil: (dateMs) => nowMs = dateMs,
-      answer: (call, context) => {
-        if (left.length === 0) asked ??= admit(this.#catalog, call, context)
-        return left.shift()
+      sleepUntil: (dateMs) => {
+        sleptMs += Math.max(0, dateMs - nowMs)
+        nowMs = Math.max(nowMs, dateMs)
+      },
+      answer: (pending) => {
+        const answer = left.shift()
+        if (answer === undefined) asked = pending.map(({ call, context }) => admit(this.#catalog, call, context))
+        else nowMs = Math.max(nowMs, answer.dateMs)
+        return answer
       },
     })
-    if (asked === undefined) return this.#endOf(job, outcome, answers.at(-1)?._tag === "Failure")
-    return typeof asked === "string" ? { _tag: "Unsupported", why: asked } : { _tag: "Calls", request: asked }
+    const action = asked === undefined
+      ? this.#endOf(job, outcome, answers.at(-1)?.exit._tag === "Failure")
+      : asking(asked)
+    // Code that the search cannot follow may have slept only because the outside did not answer.
+    if ("why" in action) return atOnce(action)
+    const overMs = sleptMs - Duration.toMillis(work.timeout)
+    return overMs > 0 ? { _tag: "Fails", dateMs: Math.ceil(nowMs - overMs) } : { ...action, dateMs: nowMs }
   }
 
   /** A job's own code may fail only because it is shut in, or lacks its settings. So its error counts only after a refusal. */
-  #endOf(job: Waiting, outcome: Outcome, wasRefused: boolean): Next {
+  #endOf(job: Waiting, outcome: Outcome, wasRefused: boolean): Action {
     if (outcome._tag === "Stopped") return violated("an attempt was stopped without a call")
+    const { hasStandIn, run, work } = this.#kindOf(job)
+    // Drawn results would contradict a stand-in.
+    if (outcome._tag === "Outside" && run !== work.run) {
+      return { _tag: "Unsupported", why: `${outcome.why} in its stand-in, which must stay within Effect` }
+    }
     if (outcome._tag !== "Exited") return outcome
     const { exit } = outcome
-    const { hasStandIn, work } = this.#kindOf(job)
     const answer: Option.Option<Result.Result<unknown, unknown>> = Exit.isSuccess(exit)
       ? Option.some(Result.succeed(exit.value))
       : Option.map(Option.filter(Cause.findErrorOption(exit.cause), work.isAnswer), Result.fail)
     if (Option.isSome(answer)) {
       return Result.match(Result.try(() => work.results().encode(answer.value)), {
-        onSuccess: (result): Next => ({ _tag: "Answers", result }),
-        onFailure: (): Next => ({ _tag: "Unsupported", why: "its result does not match its Schema" }),
+        onSuccess: (result): Action => ({ _tag: "Answers", result }),
+        onFailure: (): Action => ({ _tag: "Unsupported", why: "its result does not match its Schema" }),
       })
     }
     const error = Exit.isFailure(exit) ? Cause.squash(exit.cause) : undefined
     return hasStandIn || wasRefused ? { _tag: "Fails" } : { _tag: "Outside", why: `it fails here: ${messageOf(error)}` }
   }
 }
+
+const asking = (asked: ReadonlyArray<Admitted | string>): Action => {
+  const why = asked.find(Predicate.isString)
+  return why === undefined
+    ? { _tag: "Calls", requests: asked.filter((one) => typeof one !== "string") }
+    : { _tag: "Unsupported", why }
+}
+
+/** Whether it matters that the job's code has done this. A bare success is also what its Schemas would give. */
+const tellsMore = (action: Action): boolean =>
+  action._tag === "Answers"
+    ? !isSuccess(action.result) || fieldOf(action.result, "success") !== null
+    : action._tag === "Calls" || action._tag === "Fails"
 
 const cached = <A>(known: Map<string, A>, key: string, compute: () => A): A => {
   if (known.size >= maxCached) known.clear()

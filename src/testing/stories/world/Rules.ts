@@ -4,6 +4,8 @@
  * - Messages keep their order per sender and receiver. Otherwise each may take any time.
  * - A timer may be late, but never early. Those of one actor fire in the order of their dates.
  * - A job runs when it is the first of its lane. An attempt may be repeated after any call, and the job may be given up.
+ * - The concurrent calls of an attempt arrive in any order.
+ * - Time passes while an attempt sleeps. The call of a cancelled job may still arrive.
  * - A call with a known key gets the first answer again.
  *
  * @module
@@ -22,14 +24,24 @@ import { withTraps } from "../../simulation/RealWorldTraps.ts"
 import type { Program } from "../Program.ts"
 import { type Call, nameOf, type OfJob, placeOf, type Step } from "../Step.ts"
 import { Chance } from "./Chance.ts"
-import { idOfJob, type Waiting } from "./Contents.ts"
+import { contentsOf, idOfJob, type Waiting } from "./Contents.ts"
 import { givenUp, isSuccess, Jobs, type Next } from "./Jobs.ts"
 import { Machine, type Request, type Version } from "./Machine.ts"
 import { type Admitted, callOf, type Catalog, keysOfRequest, requestOf } from "./requests.ts"
-import { type Attempt, contents, endMs, type Event, type Problem, type Reached, startMs, type World } from "./World.ts"
+import {
+  type Attempt,
+  type Cancelled,
+  contents,
+  endMs,
+  type Event,
+  type Problem,
+  type Reached,
+  startMs,
+  type World,
+} from "./World.ts"
 
 /** What a step has done, and what it changes besides the states of services. */
-type Done = Partial<Pick<World, "attempts" | "remembered">> & { readonly event: Event }
+type Done = Partial<Pick<World, "attempts" | "cancelled" | "remembered">> & { readonly event: Event }
 
 /** The services of a program, and the others that it may reach. */
 const catalogOf = ({ invariants = [], services }: Program): Catalog => {
@@ -65,16 +77,44 @@ export const nextTimers = (world: World): ReadonlyArray<Waiting> => {
 /** The step that fires one of `nextTimers`. */
 export const firing = ({ entry: { procedure }, from }: Waiting): Step => ({ _tag: "Timer", of: from, procedure })
 
+/** The part of a step that names a job. */
+type Named = Pick<OfJob, "index" | "job" | "of">
+
+const naming = ({ entry, from }: Waiting, index: number): Named => ({
+  of: from,
+  job: entry.procedure,
+  ...index > 0 && { index },
+})
+
+const nameSameJob = (one: Named, other: Named): boolean =>
+  one.job === other.job && isSame(one.of, other.of) && (one.index ?? 0) === (other.index ?? 0)
+
 /** The jobs that can run, each with the part of a step that names it. */
-const readyJobs = (world: World): ReadonlyArray<readonly [Waiting, Omit<OfJob, "_tag">]> => {
+const readyJobs = (world: World): ReadonlyArray<readonly [Waiting, Named]> => {
   const ready = heads(world, "job").toSorted((a, b) => a.entry.number - b.entry.number)
   return [...Map.groupBy(ready, ({ entry, from }) => `${entry.procedure} ${nameOf(from)}`).values()].flatMap((alike) =>
-    alike.map((job, index) => [job, { of: job.from, job: job.entry.procedure, ...index > 0 && { index } }] as const)
+    alike.map((job, index) => [job, naming(job, index)] as const)
   )
 }
 
-export const attemptAt = ({ attempts }: World, job: Waiting): Attempt =>
+export const attemptAt = ({ attempts }: Pick<World, "attempts">, job: Waiting): Attempt =>
   attempts.get(idOfJob(job)) ?? { job: job.entry.procedure, number: 1, answers: [] }
+
+/** The world at the date on which an attempt wakes up; `undefined` if no story lasts that long. */
+const awake = (world: World, { dateMs }: Next): World | undefined =>
+  dateMs <= world.nowMs ? world : dateMs <= endMs ? { ...world, nowMs: dateMs } : undefined
+
+/** The steps by which the calls of an attempt arrive. */
+const callsOf = (next: Next, named: Named): ReadonlyArray<OfJob> =>
+  next._tag === "Calls"
+    ? next.requests.map((_, branch) => ({ _tag: "JobCall", ...named, ...branch > 0 && { branch } }))
+    : []
+
+/** The cancelled jobs, each with the part of a step that names it. */
+const cancelledJobs = ({ cancelled }: World): ReadonlyArray<readonly [Cancelled, Named]> => {
+  const groups = Map.groupBy(cancelled, ({ job }) => `${job.entry.procedure} ${nameOf(job.from)}`)
+  return [...groups.values()].flatMap((alike) => alike.map((one, index) => [one, naming(one.job, index)] as const))
+}
 
 /** Runs handlers so that one which reads the real clock, or draws from `Math.random`, dies. */
 export const trapped = <A>(run: () => A): A => {
@@ -86,6 +126,8 @@ export class Rules {
   readonly program: Program
   readonly catalog: Catalog
   readonly jobs: Jobs
+  /** Where a world has not come to rest, or was not judged there, in words for the verdict. */
+  readonly unjudged: Set<string> = new Set()
   readonly #chance = new Chance()
   readonly #machine: Machine
   readonly #empty: ReadonlyArray<Version>
@@ -105,7 +147,7 @@ export class Rules {
 
   /** The world before any step. */
   start(seed: number): World {
-    const nothing = { draws: new Map(), attempts: new Map(), remembered: new Map() }
+    const nothing = { draws: new Map(), attempts: new Map(), cancelled: [], remembered: new Map() }
     const world = { seed, versions: this.#empty, nowMs: startMs, depth: 0, ...nothing }
     return { ...world, problem: this.#broken(world.versions, ({ isAtRest }) => isAtRest !== true) }
   }
@@ -127,7 +169,9 @@ export class Rules {
   /** The steps of jobs: those by which they go on as they should, and those by which something goes wrong. */
   ofJobs(world: World): { readonly usual: ReadonlyArray<Step>; readonly faults: ReadonlyArray<Step> } {
     const usual: Array<Step> = []
-    const faults: Array<Step> = []
+    const faults: Array<Step> = cancelledJobs(world).flatMap(([{ attempt, job }, named]) =>
+      callsOf(this.jobs.next(job, attempt, world.nowMs), named).map((step) => ({ ...step, isLate: true }))
+    )
     for (const [job, named] of readyJobs(world)) {
       const attempt = attemptAt(world, job)
       if (!this.#hasPlace(world, job, attempt)) continue
@@ -138,7 +182,7 @@ export class Rules {
         result,
       }))
       const isUsual = (step: Step) => "result" in step && step.result !== undefined && isSuccess(step.result)
-      if (next._tag === "Calls") usual.push({ _tag: "JobCall", ...named })
+      usual.push(...callsOf(next, named))
       if (next._tag === "Answers") usual.push({ _tag: "JobEnd", ...named })
       if (next._tag === "Fails") usual.push({ _tag: "JobAgain", ...named })
       else if (this.#mayRestart(job, attempt, next)) faults.push({ _tag: "JobAgain", ...named })
@@ -158,7 +202,7 @@ export class Rules {
     const done = this.#perform(before, step)
     const defect = this.#machine.takeDefect()
     if (done === undefined) return undefined
-    const { attempts = before.attempts, event, remembered = before.remembered } = done
+    const { attempts = before.attempts, cancelled = before.cancelled, event, remembered = before.remembered } = done
     const versions = this.#machine.versions(before.versions)
     const hasChanged = ({ name }: { readonly name: string }) =>
       versions.some((one, index) => one.service.name === name && one !== before.versions[index])
@@ -171,6 +215,9 @@ export class Rules {
       nowMs: this.#machine.nowMs,
       draws: this.#chance.hasDrawn ? new Map(before.draws).set(actor, draws + 1) : before.draws,
       attempts,
+      cancelled: event._tag === "Ended"
+        ? cancelled
+        : [...cancelled, ...this.#cancelledSince(before, { attempts, versions })],
       remembered,
       depth: before.depth + 1,
       last: { before, step, event, seed },
@@ -214,7 +261,7 @@ export class Rules {
         this.#machine.restore(world.versions, world.nowMs + step.ms)
         return { event: { _tag: "Waited" } }
       default:
-        return this.#ofJob(world, step)
+        return step.isLate === true ? this.#lateCall(world, step) : this.#ofJob(world, step)
     }
   }
 
@@ -246,43 +293,86 @@ export class Rules {
     return { event: { _tag: "Delivered", waiting } }
   }
 
-  #ofJob(world: World, { _tag, index, job: name, of, result }: OfJob): Done | undefined {
-    const [job] =
-      readyJobs(world).find(([, one]) =>
-        one.job === name && isSame(one.of, of) && one.index === (index || undefined)
-      ) ?? []
+  #ofJob(before: World, step: OfJob): Done | undefined {
+    const [job] = readyJobs(before).find(([, named]) => nameSameJob(named, step)) ?? []
     if (job === undefined) return undefined
-    const attempt = attemptAt(world, job)
-    if (!this.#hasPlace(world, job, attempt)) return undefined
-    const next = this.jobs.next(job, attempt, world.nowMs)
-    const attemptsWith = (latest: Attempt) => new Map(world.attempts).set(idOfJob(job), latest)
-    if (_tag === "JobEnd") return this.#end(world, job, next, result)
-    if (_tag === "JobAgain") {
-      if (!this.#mayRestart(job, attempt, next)) return undefined
-      this.#machine.restore(world.versions, world.nowMs)
-      const event = { _tag: "Restarted", job, attempt: attempt.number + 1, hasFailed: next._tag === "Fails" } as const
-      return { event, attempts: attemptsWith({ job: name, number: event.attempt, answers: [] }) }
+    const attempt = attemptAt(before, job)
+    if (!this.#hasPlace(before, job, attempt)) return undefined
+    const next = this.jobs.next(job, attempt, before.nowMs)
+    if (step._tag === "JobAgain") return this.#restart(before, job, next)
+    if (attempt.hasDiverged === true) return undefined
+    if (step._tag === "JobEnd") return this.#end(before, job, next, step.result)
+    const world = awake(before, next)
+    const done = world && this.#callOfJob(world, job, next, step)
+    if (world === undefined || done?.event._tag !== "Called") return undefined
+    const { exit } = done.event
+    const latest: Attempt = {
+      beganMs: before.nowMs,
+      ...attempt,
+      answers: [...attempt.answers, { branch: step.branch ?? 0, exit, dateMs: world.nowMs }],
+      ...next._tag === "Recorded" && { hasDiverged: !Equal.equals(exit, step.call?.answer) },
     }
-    const done = next._tag === "Calls" ? this.#call(world, next.request, job) : undefined
-    if (done?.event._tag !== "Called") return undefined
-    const answers = [...attempt.answers, done.event.exit]
-    return { ...done, attempts: attemptsWith({ beganMs: world.nowMs, ...attempt, answers }) }
+    return { ...done, attempts: new Map(world.attempts).set(idOfJob(job), latest) }
   }
 
-  #end(world: World, job: Waiting, next: Next, given: Schema.Json | undefined): Done | undefined {
+  #callOfJob(world: World, job: Waiting, next: Next, { branch = 0, call }: OfJob): Done | undefined {
+    const own = next._tag === "Calls" ? next.requests[branch] : undefined
+    if (own !== undefined) return this.#call(world, own, job)
+    if (next._tag !== "Recorded" || call === undefined) return undefined
+    const { idempotencyKey } = call
+    const request = requestOf(this.catalog, call)
+    return request && this.#call(world, { ...request, ...idempotencyKey !== undefined && { idempotencyKey } }, job)
+  }
+
+  #lateCall(world: World, step: OfJob): Done | undefined {
+    const [late] = cancelledJobs(world).find(([, named]) => nameSameJob(named, step)) ?? []
+    if (late === undefined) return undefined
+    const done = this.#callOfJob(world, late.job, this.jobs.next(late.job, late.attempt, world.nowMs), step)
+    return done && { ...done, cancelled: world.cancelled.filter((other) => other !== late) }
+  }
+
+  /** The jobs that a step has cancelled, if their attempts had the time to make another call. */
+  #cancelledSince(before: World, after: Pick<World, "attempts" | "versions">): ReadonlyArray<Cancelled> {
+    const ready = heads(before, "job")
+    if (ready.length === 0) return []
+    const waiting = after.versions.flatMap((version) => contentsOf(version).waiting)
+    const left = new Set(waiting.filter(({ entry }) => Outbox.isOfJob(entry)).map(idOfJob))
+    return ready.filter((job) => !left.has(idOfJob(job))).flatMap((job) => {
+      const attempt = { beganMs: job.entry.dueMs ?? violated("a job is not due"), ...attemptAt(after, job) }
+      if (attempt.hasDiverged === true || !this.#hasPlace(before, job, attempt)) return []
+      const { _tag, dateMs } = this.jobs.next(job, attempt, before.nowMs)
+      return _tag === "Recorded" || (_tag === "Calls" && dateMs <= this.#machine.nowMs) ? [{ job, attempt }] : []
+    })
+  }
+
+  /** An attempt may be interrupted at any time, but it fails only when its code has come that far. */
+  #restart(before: World, job: Waiting, next: Next): Done | undefined {
+    const attempt = attemptAt(before, job)
+    const hasFailed = next._tag === "Fails"
+    const world = hasFailed ? awake(before, next) : before
+    if (world === undefined || !this.#mayRestart(job, attempt, next)) return undefined
+    this.#machine.restore(world.versions, world.nowMs)
+    const number = attempt.number + 1
+    const attempts = new Map(world.attempts).set(idOfJob(job), { job: attempt.job, number, answers: [] })
+    return { event: { _tag: "Restarted", job, attempt: number, hasFailed }, attempts }
+  }
+
+  #end(before: World, job: Waiting, next: Next, given: Schema.Json | undefined): Done | undefined {
     const result = given ?? (next._tag === "Answers" ? next.result : undefined)
     const decoded = result === undefined ? undefined : this.jobs.workOf(job).results().decode(result)
     if (decoded === undefined || Exit.isFailure(decoded)) return undefined
     const isOwn = given === undefined || (next._tag === "Answers" && isSame(given, next.result))
-    const isOther = !isOwn && this.#otherResults(job, attemptAt(world, job), next).some((one) => isSame(one, given))
-    if (!isOwn && !isOther && next._tag !== "Outside") return undefined
+    const isOther = !isOwn && this.#otherResults(job, attemptAt(before, job), next).some((one) => isSame(one, given))
+    if (!isOwn && !isOther && next._tag !== "Outside" && next._tag !== "Recorded") return undefined
+    const isGivenUp = !isOwn && givenUp.some((one) => isSame(one, given))
+    const world = isGivenUp && next._tag !== "Fails" ? before : awake(before, next)
+    if (world === undefined) return undefined
     const ending = { result: JSON.stringify(result), error: Result.isFailure(decoded.value) ? "it has failed" : null }
     this.#machine.restore(world.versions, world.nowMs)
     this.#machine.call(finishing(job, ending))
     const attempts = new Map(world.attempts)
     attempts.delete(idOfJob(job))
-    const isDrawn = !isOwn && !givenUp.some((one) => isSame(one, given))
-    return { event: { _tag: "Ended", job, ending, isDrawn }, attempts }
+    return { event: { _tag: "Ended", job, ending, isDrawn: !isOwn && !isGivenUp }, attempts }
   }
 
   /** Whether the job's `concurrency` lets this attempt run. */
@@ -295,7 +385,7 @@ export class Rules {
 
   /** Another attempt is always possible. But if this one has had no effect, only a stand-in can tell the difference. */
   #mayRestart(job: Waiting, { answers }: Attempt, next: Next): boolean {
-    return answers.length > 0 || next._tag === "Fails" || this.jobs.hasStandIn(job)
+    return answers.length > 0 || next._tag === "Fails" || next._tag === "Recorded" || this.jobs.hasStandIn(job)
   }
 
   /**

@@ -7,8 +7,10 @@ import { memoize } from "effect/Function"
 import type { Ending } from "../../../actors/jobs/Progress.ts"
 import type { Exit } from "../../../replicated/wire/messages.ts"
 import type { Call, Step, Story } from "../Step.ts"
+import type { Reply } from "./alone.ts"
 import { type Contents, contentsOf, type Row, textOfRow, type Waiting } from "./Contents.ts"
-import type { Request, Version } from "./Machine.ts"
+import type { Version } from "./Machine.ts"
+import type { Admitted } from "./requests.ts"
 
 /** Stories begin in 2030, since a date of 0 could pass for none. */
 export const startMs = Date.UTC(2030, 0, 1)
@@ -21,10 +23,23 @@ export interface Attempt {
   readonly job: string
   /** Counts from 1. */
   readonly number: number
-  /** The date of its first call. */
+  /** Set with its first call. */
   readonly beganMs?: number
   /** The answers to its calls so far. */
-  readonly answers: ReadonlyArray<Exit>
+  readonly answers: ReadonlyArray<Answer>
+  /** Whether a recorded call has had another answer than the recorded one. */
+  readonly hasDiverged?: boolean
+}
+
+/** The answer to a call of a job, and its date. */
+export interface Answer extends Reply {
+  readonly dateMs: number
+}
+
+/** A job that was cancelled while a call of this attempt may have been on its way. */
+export interface Cancelled {
+  readonly job: Waiting
+  readonly attempt: Attempt
 }
 
 /** The answer to a call with a primary key. */
@@ -37,7 +52,7 @@ export interface Remembered {
 export type Event =
   | {
     readonly _tag: "Called"
-    readonly request: Request
+    readonly request: Admitted
     /** The request in the author's terms. */
     readonly call: Call
     readonly exit: Exit
@@ -83,6 +98,7 @@ export interface World {
   readonly draws: ReadonlyMap<string, number>
   /** By the id of the job. */
   readonly attempts: ReadonlyMap<string, Attempt>
+  readonly cancelled: ReadonlyArray<Cancelled>
   readonly remembered: ReadonlyMap<string, Remembered>
   /** How many steps have led here, and the last of them. */
   readonly depth: number

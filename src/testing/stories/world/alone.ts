@@ -3,7 +3,8 @@
  *
  * @module
  */
-import { Clock, Context, Effect, type Exit, Logger, Scheduler, type Scope, Stream } from "effect"
+import { Array as Arr, Clock, Context, Effect, type Exit, Logger, Scheduler, type Scope, Stream } from "effect"
+import type { NonEmptyReadonlyArray } from "effect/Array"
 import type { Procedure } from "../../../replicated/client/calls.ts"
 import { ReplicatedClient } from "../../../replicated/client/ReplicatedClient.ts"
 import type { ReplicatedClientService } from "../../../replicated/client/ReplicatedClientService.ts"
@@ -12,14 +13,26 @@ import { withTraps } from "../../simulation/RealWorldTraps.ts"
 import * as VirtualClock from "../../simulation/VirtualClock.ts"
 import { Chance } from "./Chance.ts"
 
+/** A call that waits for its answer, and the context in which it was made. */
+export interface Pending {
+  readonly call: Procedure
+  readonly context: Context.Context<never>
+}
+
+/** The answer to one of the pending calls, by its place among them. */
+export interface Reply {
+  readonly branch: number
+  readonly exit: Wire.Exit
+}
+
 /** What the code sees of the world. */
 export interface Host {
   readonly seed: number
   readonly nowMs: () => number
   /** Lets time pass while all fibers sleep. */
   readonly sleepUntil: (dateMs: number) => void
-  /** Answers a call, which was made in this context. With `undefined`, the code stops there. */
-  readonly answer: (call: Procedure, context: Context.Context<never>) => Wire.Exit | undefined
+  /** Answers a call once all fibers wait. With `undefined`, the code stops there. */
+  readonly answer: (pending: NonEmptyReadonlyArray<Pending>) => Reply | undefined
 }
 
 /** How the code has ended. */
@@ -35,12 +48,15 @@ export type Outcome =
 /** Code that is still going after so many tasks and sleeps is taken to go on for ever. */
 const maxTasks = 10_000
 
-/** Runs tasks in their order. A sleep ends when no task is left. */
+/** Runs tasks in their order. A call is answered when no task is left, and a sleep ends when no call is left either. */
 class Loop implements Scheduler.Scheduler {
   readonly executionMode = "async"
   readonly clock: Clock.Clock
+  /** Whether the host has refused to answer. */
+  isStopped = false
   readonly #host: Host
   readonly #tasks: Array<() => void> = []
+  #calls: ReadonlyArray<Pending & { readonly resume: (exit: Wire.Exit) => void }> = []
   #sleeps: ReadonlyArray<{ readonly untilMs: number; readonly wake: () => void }> = []
 
   constructor(host: Host) {
@@ -61,11 +77,32 @@ class Loop implements Scheduler.Scheduler {
     return { scheduleTask: (task) => void this.#tasks.push(task), flush: () => {} }
   }
 
+  call(call: Procedure): Effect.Effect<Wire.Exit> {
+    return Effect.contextWith((context: Context.Context<never>) =>
+      Effect.callback<Wire.Exit>((resume) => {
+        const pending = { call, context, resume: (exit: Wire.Exit) => resume(Effect.succeed(exit)) }
+        this.#calls = [...this.#calls, pending]
+        return Effect.sync(() => void (this.#calls = this.#calls.filter((other) => other !== pending)))
+      })
+    )
+  }
+
   /** Returns false if nothing is left to do. */
   advance(): boolean {
-    const task = this.#tasks.shift() ?? this.#endSleep()
+    const task = this.#tasks.shift() ??
+      (Arr.isReadonlyArrayNonEmpty(this.#calls) ? this.#answer(this.#calls) : this.#endSleep())
     task?.()
     return task !== undefined
+  }
+
+  #answer(pending: NonEmptyReadonlyArray<Pending>): (() => void) | undefined {
+    const reply = this.#host.answer(pending)
+    this.isStopped = reply === undefined
+    if (reply === undefined) return undefined
+    // Code that is not deterministic may not have made this call again.
+    const answered = this.#calls[reply.branch]
+    this.#calls = this.#calls.toSpliced(reply.branch, 1)
+    return answered && (() => answered.resume(reply.exit))
   }
 
   #endSleep(): (() => void) | undefined {
@@ -76,12 +113,8 @@ class Loop implements Scheduler.Scheduler {
   }
 }
 
-const clientOf = (host: Host, end: (outcome: Outcome) => Effect.Effect<never>): ReplicatedClientService => {
-  const call = (procedure: Procedure) =>
-    Effect.contextWith((context: Context.Context<never>) => {
-      const exit = host.answer(procedure, context)
-      return exit === undefined ? end({ _tag: "Stopped" }) : Effect.succeed(exit)
-    })
+const clientOf = (loop: Loop, end: (outcome: Outcome) => Effect.Effect<never>): ReplicatedClientService => {
+  const call = (procedure: Procedure) => loop.call(procedure)
   const lacking = (what: string) => Stream.fromEffect(end({ _tag: "Unsupported", why: `it uses ${what}` }))
   return {
     call,
@@ -103,7 +136,7 @@ export const runAlone = (
   const loop = new Loop(host)
   const identities = new Chance()
   const context = new Chance(host.seed).context.pipe(
-    Context.add(ReplicatedClient, clientOf(host, end)),
+    Context.add(ReplicatedClient, clientOf(loop, end)),
     Context.add(Scheduler.Scheduler, loop),
     Context.add(Clock.Clock, loop.clock),
     Context.add(Logger.CurrentLoggers, new Set<never>()),
@@ -118,6 +151,7 @@ export const runAlone = (
       if (exit !== undefined) return { _tag: "Exited", exit }
       if (!loop.advance()) break
     }
+    if (outcome === undefined && loop.isStopped) return { _tag: "Stopped" }
     return outcome ?? { _tag: "Outside", why: "it does not end by itself" }
   })
 }

@@ -24,7 +24,7 @@ export type Admitted = Request & Pick<Procedure, "idempotencyKey">
 /** The request behind a step; `undefined` if no client could make it. */
 export const requestOf = (
   catalog: Catalog,
-  { caller, payload, procedure, to: [service, key] }: Call,
+  { caller, payload, procedure, to: [service, key] }: Omit<Call, "_tag">,
 ): Request | undefined => {
   const definition = catalog.get(service)
   const found = definition && compile(definition).procedures.get(procedure)
@@ -74,6 +74,12 @@ export const keysOfRequest = (definition: Any, request: Admitted): ReadonlyArray
   return Object.entries({ given: idempotencyKey, primary }).flatMap(([kind, text]) =>
     text === undefined ? [] : [sortedTextOf([service, procedure, idIn(values, form.id) ?? values, kind, text])]
   )
+}
+
+/** Whether a request is a query. */
+export const isReadOnly = (catalog: Catalog, { procedure, service }: Request): boolean => {
+  const definition = catalog.get(service)
+  return definition !== undefined && compile(definition).procedures.get(procedure)?.isReadOnly === true
 }
 
 /** Whether a service is a type of actor. */

@@ -1,0 +1,135 @@
+/**
+ * Runs messages and jobs until none waits, and tells work that never ends from work that is only long.
+ *
+ * @module
+ */
+import { Duration } from "effect"
+import { counted } from "../../../internal/counted.ts"
+import { leavesOf } from "../../campaign/services/randomCalls.ts"
+import type { Dice } from "../../faults/Dice.ts"
+import { kindOf, type Step } from "../Step.ts"
+import type { Waiting } from "../world/Contents.ts"
+import { dateOf, firing, nextTimers, type Rules } from "../world/Rules.ts"
+import { contents, pathTo, type Reached, type World } from "../world/World.ts"
+import { onlyCounts, repeats } from "./circles.ts"
+
+/** How long to wait for rest. */
+export interface Patience {
+  /** The most messages and steps of jobs without a call or a timer, unless ever fewer wait. */
+  readonly steps: number
+  /** The most timers to fire while an invariant at rest is broken. */
+  readonly timers: number
+  /** Whether a limit counts as a problem. That is enough to shrink a story, but not to report one. */
+  readonly isTrial: boolean
+}
+
+export const fullPatience: Patience = { steps: 1000, timers: 1000, isTrial: false }
+
+/** A job that keeps failing is given up after so many attempts. */
+const maxAttempts = 5
+
+/** How many steps of endless work a story shows. */
+export const shownSteps = 6
+
+/** Whatever waits for a date is taken to have seen it after twenty years. */
+const leapMs = Duration.toMillis("7305 days")
+
+const isWork = ({ entry: { kind } }: Waiting): boolean => kind === "message" || kind === "job"
+
+const backlogOf = (world: World): number => contents(world).waiting.filter(isWork).length
+
+/** Whether no message and no job waits. */
+export const isQuiet = (world: World): boolean => !contents(world).waiting.some(isWork)
+
+/** The timers and dated messages. */
+export const timersOf = (world: World): ReadonlyArray<Waiting> =>
+  contents(world).waiting.filter(({ entry }) => entry.dateMs !== null)
+
+/** Lets many years pass, and more if a timer is not due by then. `undefined` if no story lasts that long. */
+export const leap = (rules: Rules, world: World): Reached | undefined => {
+  const ms = timersOf(world).reduce((ms, timer) => Math.max(ms, dateOf(timer) - world.nowMs), leapMs)
+  return rules.take(world, { _tag: "Wait", ms })
+}
+
+/** Takes one of the steps that are possible, in random order. */
+export const takeAny = (rules: Rules, world: World, steps: ReadonlyArray<Step>, dice: Dice): Reached | undefined => {
+  for (const left = [...steps]; left.length > 0;) {
+    const [step] = left.splice(dice.below(left.length), 1)
+    const next = step && rules.take(world, step)
+    if (next !== undefined) return next
+  }
+}
+
+/** Takes at most so many steps of messages and jobs. A job mostly succeeds, since a retry is no endless work. */
+const work = (rules: Rules, from: World, dice: Dice, steps: number): World => {
+  let world = from
+  while (world.problem === undefined && !isQuiet(world) && world.depth - from.depth < steps) {
+    const { faults, usual } = rules.ofJobs(world)
+    const isHopeless = world.attempts.values().some(({ number }) => number >= maxAttempts)
+    const going = [...rules.messages(world), ...usual.filter(({ _tag }) => _tag !== "JobAgain" || !isHopeless)]
+    const endings = isHopeless ? faults.filter(({ _tag }) => _tag === "JobEnd") : []
+    const next = takeAny(rules, world, going, dice) ?? takeAny(rules, world, endings, dice)
+    if (next === undefined) break
+    world = next
+  }
+  return world
+}
+
+/** Whether the work goes on for so many steps after many years, in which every timer has fired. */
+const outlastsTimers = (rules: Rules, from: World, dice: Dice, steps: number): boolean => {
+  let world: World | undefined = leap(rules, from)
+  for (let left = timersOf(from).length; left > 0 && world !== undefined; left--) {
+    const [timer] = nextTimers(world)
+    if (timer !== undefined) world = rules.take(world, firing(timer))
+  }
+  return world !== undefined && !isQuiet(work(rules, world, dice, steps))
+}
+
+/** A loop may wait for a value that no drawn result has had. */
+const hasDrawnValue = ({ last: { event } }: Reached): boolean =>
+  event._tag === "Ended" && event.isDrawn && leavesOf(JSON.parse(event.ending.result)).length > 0
+
+/** Whether the work since `from` has led nowhere after `middle`. Jobs that sleep may repeat for ever, as timers may. */
+const isCircle = (from: World, middle: World, last: World): boolean =>
+  last.nowMs === middle.nowMs && !pathTo(last, middle.depth).some(hasDrawnValue) &&
+  pathTo(middle, from.depth).some((earlier) => repeats(earlier, last) || onlyCounts(earlier, last))
+
+const namesIn = (worlds: ReadonlyArray<Reached>): string => {
+  const names = worlds.flatMap(({ last: { step } }) => {
+    if (step._tag === "Message") return step.procedure.startsWith("_") ? [] : [`${step.to[0]}.${step.procedure}`]
+    return "job" in step ? [`the job ${step.job}`] : []
+  })
+  return [...new Set(names)].sort().join(", ")
+}
+
+const endless = (from: World, middle: World, last: World): World => {
+  const chain = pathTo(last, from.depth)
+  const later = pathTo(last, middle.depth)
+  const loop = new Set(later.map(({ last }) => kindOf(last.step)))
+  const first = chain.findIndex(({ last }) => loop.has(kindOf(last.step)))
+  const what = `work never ends: ${namesIn(later)} would go on for ever, without any call or timer`
+  return { ...chain[first + shownSteps - 1] ?? last, problem: { kind: "endless", name: "endless work", what } }
+}
+
+/** Runs messages and jobs until none waits, none can go on, or it gives up. */
+export const drain = (rules: Rules, from: World, dice: Dice, { isTrial, steps }: Patience = fullPatience): World => {
+  const round = Math.ceil(steps / 2)
+  const isOver = (before: World, after: World) =>
+    after.problem !== undefined || isQuiet(after) || after.depth - before.depth < round
+  let middle = work(rules, from, dice, round)
+  if (isOver(from, middle)) return middle
+  let last = work(rules, middle, dice, round)
+  while (!isOver(middle, last) && backlogOf(last) < backlogOf(middle)) {
+    middle = last
+    last = work(rules, middle, dice, round)
+  }
+  if (isOver(middle, last)) return last
+  if (isTrial || (isCircle(from, middle, last) && outlastsTimers(rules, last, dice, round))) {
+    return endless(from, middle, last)
+  }
+  const names = namesIn(pathTo(last, middle.depth))
+  rules.unjudged.add(
+    `whether ${names} would come to an end, and what holds then; the search gave up after ${counted(steps, "step")}`,
+  )
+  return last
+}
