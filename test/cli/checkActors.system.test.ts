@@ -30,22 +30,16 @@ it("tells the story of the manual, with a trace, and a test that fails until the
   expect(await test()).toMatchObject({ code: 0 })
 })
 
-it("lets the code of a job have no effect outside", async () => {
-  const writing = booking.replace("const request =", 'Deno.writeTextFileSync("charged", id)\n    const request =')
-  const cwd = projectWith(writing.replace("standIns, scenarios })", "scenarios })"))
-  const { code, out } = await output(`${cwd}/main.ts`, ["check", "--only", "actors"], cwd)
-  expect([code, existsSync(`${cwd}/charged`)]).toEqual([1, false])
-  expect(out).toContain("The result of Charge was drawn from its Schemas")
-})
-
 it.each([
-  ["throws from a callback", 'createWriteStream("charged").end(id)', "the code of the job Charge"],
-  ["ends its process", "exit(1)", "the code of jobs, because its sandbox has failed"],
-])("gives a verdict although the code of a job %s", async (_, statement, gap) => {
-  const imports = 'import { createWriteStream } from "node:fs"\nimport { exit } from "node:process"\n'
+  ["writes a file", 'Deno.writeTextFileSync("charged", id)'],
+  ["throws from a callback", 'createWriteStream("charged").end(id)'],
+  ["ends its process", "Deno.exit(3)"],
+  ["prints into the reports of its process", 'writeSync(1, "charging")'],
+])("finds that race although the code of a job %s, and lets it have no effect", async (_, statement) => {
+  const imports = 'import { createWriteStream, writeSync } from "node:fs"\n'
   const source = booking.replace("const request =", `${statement}\n    const request =`)
-  const cwd = projectWith(imports + source.replace("invariants, standIns, scenarios })", "scenarios })"))
-  const { code, err, out } = await output(`${cwd}/main.ts`, ["check", "--only", "actors", "--minutes", "0.15"], cwd)
-  expect(code, out + err).toBe(0)
-  expect(out).toContain(gap)
+  const cwd = projectWith(imports + source.replace("standIns, scenarios })", "scenarios })"))
+  const { code, err, out } = await output(`${cwd}/main.ts`, ["check", "--only", "actors"], cwd)
+  expect([code, existsSync(`${cwd}/charged`)], err).toEqual([1, false])
+  expect(out).toContain("The result of Charge was drawn from its Schemas")
 })

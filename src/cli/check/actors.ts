@@ -5,7 +5,7 @@
  */
 import { basename } from "node:path"
 import process from "node:process"
-import { type Context, Effect, Option, type Scope, Struct } from "effect"
+import { type Context, Effect, Option, Schema, type Scope, Struct } from "effect"
 import { counted } from "../../internal/counted.ts"
 import * as Process from "../../internal/Process.ts"
 import { hasActors } from "../../serve/services.ts"
@@ -18,7 +18,7 @@ import { write } from "../pipes.ts"
 import { denied } from "../sandbox.ts"
 import * as Self from "../self.ts"
 import { type Chosen, Contradiction, traced } from "../simulate.ts"
-import { type ActorsJob, Searched, Told } from "./actorsWorker.ts"
+import { type ActorsJob, maxTurnMs, Searched, Stuck, Told } from "./actorsWorker.ts"
 import { Found, type Line, type Search, type Work } from "./Search.ts"
 
 export interface Options extends Pick<Chosen, "showsStates" | "trace"> {
@@ -30,8 +30,10 @@ const turnsAlone = 5
 
 const mark = '"_tag":'
 
-/** A turn should take a second. One that takes this long has met a loop. */
-const maxTurn = "30 seconds"
+/** A worker reports a turn that is stuck, unless a job's code blocks it between turns. It also needs time to start. */
+const maxSilenceMs = 2 * maxTurnMs
+
+const Report = Schema.Union([Searched, Stuck])
 
 /** How a worker runs. */
 interface Mode {
@@ -114,7 +116,7 @@ class ActorsSearch implements Search {
     if (this.#isBusy || mode === undefined) return undefined
     this.#isBusy = true
     return this.#turn(mode).pipe(
-      Effect.timeout(maxTurn),
+      Effect.timeout(maxSilenceMs),
       Effect.catchTags({
         ProcessFailed: (failure) => this.#afterCrash(mode, failure),
         TimeoutError: () => this.#afterStall(mode),
@@ -131,14 +133,18 @@ class ActorsSearch implements Search {
   }
 
   verdict(): ReadonlyArray<Line> {
-    return [...this.#latest?.verdict ?? [["unfinished", "actors: the search has not reported a step"]], ...this.#gaps]
+    const silent: ReadonlyArray<Line> = this.#modes.length > 0
+      ? [["unfinished", "actors: the search has not reported a step"]]
+      : []
+    return [...this.#latest?.verdict ?? silent, ...this.#gaps]
   }
 
   #turn(mode: Mode) {
     return Effect.gen({ self: this }, function* () {
       const worker = this.#worker ??= yield* Effect.provideContext(start(mode), this.#context)
       const job: ActorsJob = { search: "actors", seed: this.#options.from, followsJobs: mode.followsJobs }
-      const report = yield* Effect.andThen(worker.say(job), worker.hear(Searched, mark))
+      const report = yield* Effect.andThen(worker.say(job), worker.hear(Report, mark))
+      if (report._tag === "Stuck") return yield* this.#afterStall(mode, report.handler)
       this.#latest = report
       if (report.problem !== undefined) return yield* found(worker, report.problem, this.#options)
     })
@@ -153,14 +159,14 @@ class ActorsSearch implements Search {
     return this.#goOn(this.#modes.slice(1))
   }
 
-  #afterStall({ followsJobs }: Mode): Effect.Effect<void> {
-    const stall = `a step took over ${maxTurn}`
-    this.#gaps.push(
-      followsJobs
-        ? ["notJudged", `actors: the code of jobs, because ${stall}; give them stand-ins`]
-        : ["unfinished", `actors: ${stall}; look for an endless loop in a handler or a stand-in`],
-    )
-    return this.#goOn(followsJobs ? this.#modes.slice(1) : [])
+  #afterStall({ followsJobs }: Mode, handler?: string): Effect.Effect<void> {
+    const stall = `${handler ?? "a step"} had not ended after ${maxTurnMs / 1000} s`
+    if (followsJobs && handler === undefined) {
+      this.#gaps.push(["notJudged", `actors: the code of jobs, because ${stall}; give them stand-ins`])
+      return this.#goOn(this.#modes.slice(1))
+    }
+    this.#gaps.push(["unfinished", `actors: ${stall}; look for an endless loop`])
+    return this.#goOn([])
   }
 
   #goOn(modes: ReadonlyArray<Mode>): Effect.Effect<void> {

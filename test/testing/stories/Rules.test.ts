@@ -108,6 +108,14 @@ it("tells each step in the author's words, and gives each actor and job a lane",
   expect(Effect.runSync(Trace.decode(trace)).nodes).toEqual(["client", "Box.a", "Box.b", "Task"])
 })
 
+it("a line lists only the first effects of its step", () => {
+  const Crowd = Actor.make("Crowd", { rpcs: RpcGroup.make(Rpc.make("Tell")) })
+  const Tell = () => Effect.forEach(Array.from({ length: 20 }), () => Crowd.send().Tell(), { discard: true })
+  const own = rulesOf({ services: [Actor.implement(Crowd, { handlers: { Tell } })] })
+  const world = after([{ _tag: "Call", to: ["Crowd", null], procedure: "Tell", payload: null }], own)
+  expect(world && storyInWords(world)[0]).toMatch(/: (sends Tell to Crowd; ){12}and 8 more$/)
+})
+
 const hasBoth = Invariant.atRest(
   "1 is followed by 2",
   [BoxServer],

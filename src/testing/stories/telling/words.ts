@@ -7,12 +7,15 @@ import { Duration, type Schema } from "effect"
 import { resultProcedureOf } from "../../../actors/admin.ts"
 import type { Exit } from "../../../replicated/wire/messages.ts"
 import { words } from "../../../trace/words.ts"
-import { type Address, type Call, nameOf } from "../Step.ts"
+import { type Address, type Call, nameOf, type Step } from "../Step.ts"
 import { fieldOf, placeOfWaiting, states, type Waiting } from "../world/Contents.ts"
 import { isSuccess } from "../world/Jobs.ts"
 import { type Change, changesOf, contents, type Event, pathTo, type Reached, type World } from "../world/World.ts"
 
 const maxLength = 160
+
+/** The most effects that a line lists. */
+const maxEffects = 12
 
 const short = (json: Schema.Json): string => {
   const text = words(json)
@@ -159,6 +162,7 @@ const effectsOf = (world: Reached): ReadonlyArray<string> => {
     ...addedBy(world).map((one) => additionInWords(one, world.nowMs)),
     ...answer === undefined ? [] : [answer],
   ]
+  if (effects.length > maxEffects) return [...effects.slice(0, maxEffects), `and ${effects.length - maxEffects} more`]
   return effects.length > 0 ? effects : ["nothing changes"]
 }
 
@@ -171,6 +175,13 @@ export const stepInWords = (world: Reached): string => {
   const later = world.nowMs > before.nowMs ? `${passed} later, ` : ""
   const late = "isLate" in step ? "before its cancellation has stopped it, " : ""
   return `${later}${late}${eventInWords(event)}${effects && `: ${effects}`}`
+}
+
+/** The handler that a step runs, as far as the step tells; `undefined` for a step of a job, or a wait. */
+export const handlerInWords = (step: Step): string | undefined => {
+  if (step._tag === "Call") return `the call ${callInWords(step)}`
+  if (step._tag === "Message") return `the message ${step.procedure} to ${actorInWords(step.to)}`
+  if (step._tag === "Timer") return `the timer's call ${actorInWords(step.of)}.${step.procedure}`
 }
 
 /** All steps to a world, each with its number. */

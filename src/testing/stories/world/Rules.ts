@@ -128,6 +128,8 @@ export class Rules {
   readonly jobs: Jobs
   /** Where a world has not come to rest, or was not judged there, in words for the verdict. */
   readonly unjudged: Set<string> = new Set()
+  /** The step that is being taken. If that never ends, this names it. */
+  underWay: Step | undefined
   readonly #chance = new Chance()
   readonly #machine: Machine
   readonly #empty: ReadonlyArray<Version>
@@ -199,7 +201,9 @@ export class Rules {
     const draws = before.draws.get(actor) ?? 0
     const seed = foldValue(before.seed, [actor, draws])
     this.#chance.reset(seed)
+    this.underWay = step
     const done = this.#perform(before, step)
+    this.underWay = undefined
     const defect = this.#machine.takeDefect()
     if (done === undefined) return undefined
     const { attempts = before.attempts, cancelled = before.cancelled, event, remembered = before.remembered } = done
