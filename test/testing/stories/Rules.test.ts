@@ -17,7 +17,13 @@ import { Trace } from "../../../src/trace/mod.ts"
 const Box = Actor.make("Box", {
   key: Schema.String,
   rpcs: RpcGroup.make(
-    ...(["Send", "Set", "Work", "Tick", "Repeat", "First", "Second"] as const).map((tag) => Rpc.make(tag)),
+    Rpc.make("Send"),
+    Rpc.make("Set"),
+    Rpc.make("Work"),
+    Rpc.make("Tick"),
+    Rpc.make("Repeat"),
+    Rpc.make("First"),
+    Rpc.make("Second"),
   ),
 })
 
