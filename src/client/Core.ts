@@ -17,7 +17,7 @@ import type { Connection } from "./types.ts"
 import type { View, ViewParts } from "./views.ts"
 
 export interface CoreOptions {
-  readonly token: GetToken
+  readonly token?: GetToken | undefined
   readonly timeoutMs: number
 }
 
@@ -52,7 +52,9 @@ export class Core implements ViewParts {
 
   constructor(host: Host, { timeoutMs, token }: CoreOptions) {
     const onChange = () => this.reportSoon()
-    const tokens = new Tokens(token, host, onChange)
+    // A new user resets the client, which must not happen in the middle of the request that has asked for a token.
+    const clock = { after: host.after, nowMs: host.nowMs, defer: token && host.soon }
+    const tokens = new Tokens(token ?? (() => null), clock, onChange)
     const shapes = new Shapes()
     const router = new Router({
       host,

@@ -35,6 +35,8 @@ export interface TokenClock {
   readonly after: (delayMs: number, run: () => void) => () => void
   /** It must go on while the device sleeps, as `Date.now` does. It may be wrong. */
   readonly nowMs: () => number
+  /** Puts off the use of a token that came without a promise. Default: it is used at once. */
+  readonly defer?: ((run: () => void) => void) | undefined
 }
 
 type Listener = (token: Token, isNewUser: boolean) => void
@@ -221,6 +223,7 @@ export class Tokens {
       return void fail(error)
     }
     if (typeof result === "object" && result !== null) Promise.resolve(result).then(take, fail)
+    else if (this.clock.defer !== undefined) this.clock.defer(() => take(result))
     else take(result)
   }
 

@@ -52,12 +52,9 @@ const check = (options: ClientOptions): void => {
 export const createClientOn = <App>(
   host: Host,
   { timeoutMs = defaultTimeoutMs, token }: Pick<ClientOptions, "timeoutMs" | "token"> = {},
-): Client<App> => {
-  // A new user resets the client, which must not happen in the middle of the request that has asked for a token.
-  const later: GetToken = token === undefined ? () => null : async (options) => await token(options)
+): Client<App> =>
   // It has a member of every name, and the nodes check each payload against its contract.
-  return facadeOf(new Core(host, { token: later, timeoutMs })) as Client<App>
-}
+  facadeOf(new Core(host, { token, timeoutMs })) as Client<App>
 
 /**
  * Makes a client of the actors and services whose contracts are in `App`. It connects at its first use, and again whenever it

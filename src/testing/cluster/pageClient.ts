@@ -112,7 +112,7 @@ export const asPage = (
   host: Host,
   timeoutMs: number,
 ): Effect.Effect<ReplicatedClientService, never, Scope.Scope> => {
-  const open = Effect.sync(() => new Core(host, { token: () => null, timeoutMs }))
+  const open = Effect.sync(() => new Core(host, { timeoutMs }))
   return Effect.map(Effect.acquireRelease(open, close), (core) => ({
     ...other,
     call: (procedure) => isForPage(procedure) ? ask(core, procedure, callErrorOf) : other.call(procedure),
