@@ -37,15 +37,26 @@ function* unjudgedLines(
   const isOfProgram = (name: string) => subjects.some((one) => one.name === name && one.tested !== undefined)
   const ofProgram = all.filter(({ subject }) => isOfProgram(subject))
   const isJudgedByProgram = (what: string) => ofProgram.some(({ judged }) => (judged?.[what]?.times ?? 0) > 0)
-  // The search over actors judges these. It makes no calls of plain services.
-  const ofActors = invariants.filter(({ services }) => services.every(isOfActors))
-  const atRest = new Set(ofActors.map(atRestInWords))
+  // The search over actors judges these, except for those of `restLines`.
+  const atRest = new Set(invariants.map(atRestInWords))
   for (const what of new Set(all.flatMap(Coverage.unjudged)).difference(atRest)) {
     const lacking = all.filter((one) => Coverage.unjudged(one).includes(what)).map(({ subject }) => subject)
       .filter((name) => !(isOfProgram(name) && isJudgedByProgram(what)))
     if (lacking.length === 0) continue
     const where = lacking.length < all.length ? ` (days of ${lacking.join(", ")})` : ""
     yield ["notJudged", `${withReason(what)}${where}`]
+  }
+}
+
+/** No day comes to rest, and the clients in the search over actors call no plain service. */
+function* restLines({ invariants = [] }: Extensions): Generator<Line> {
+  for (const { name, services } of invariants.filter(({ isAtRest }) => isAtRest === true)) {
+    const plain = services.find((service) => !isOfActors(service))
+    if (plain === undefined) continue
+    yield [
+      "notJudged",
+      `the invariant "${name}" after clients' calls of ${plain.name}, because only actors come to rest`,
+    ]
   }
 }
 
@@ -63,5 +74,10 @@ export const linesOf = (
   program: Extensions,
 ): ReadonlyArray<Line> => {
   const subjects = [...priorities.first, ...priorities.later]
-  return [...searchedLines(all, priorities), ...unjudgedLines(all, subjects, program), ...partitionLines(all, subjects)]
+  return [
+    ...searchedLines(all, priorities),
+    ...unjudgedLines(all, subjects, program),
+    ...restLines(program),
+    ...partitionLines(all, subjects),
+  ]
 }
