@@ -3,6 +3,7 @@
  *
  * @module
  */
+import type { Identity } from "../model/Identity.ts"
 import type { Request, Response } from "../replicated/wire/messages.ts"
 import type { SynodError } from "./errors.ts"
 
@@ -10,7 +11,7 @@ export type Cancel = () => void
 
 /** Hears of a socket. None of these is called before `connect` has returned, or after `close`. */
 export interface SocketListener {
-  readonly opened: (node: string) => void
+  readonly opened: (node: string, cluster: Identity | undefined) => void
   readonly received: (response: Response) => void
   /** The socket has ended, or never opened. Only after "Unavailable" is another attempt of any use. */
   readonly lost: (error: SynodError<never>) => void

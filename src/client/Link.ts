@@ -3,7 +3,9 @@
  *
  * @module
  */
+import type { Identity } from "../model/Identity.ts"
 import type { Answered, Request, Response } from "../replicated/wire/messages.ts"
+import type { ClusterPin } from "./ClusterPin.ts"
 import { SynodError } from "./errors.ts"
 import type { Cancel, Host, Socket } from "./Host.ts"
 import { connectMs, maxPatience, patienceMemoryMs, quietMs } from "./limits.ts"
@@ -39,6 +41,7 @@ export interface LinkParts {
   readonly host: Host
   readonly tokens: Tokens
   readonly patience: Patience
+  readonly pin: ClusterPin
   readonly isNeeded: () => boolean
   readonly onShapes: (answer: Answered) => void
   readonly onOpened: (link: Link) => void
@@ -71,12 +74,7 @@ export class Link {
     })
     this.cancelTimer = host.after(patience.current * connectMs, () => this.giveUp("no node has answered in time"))
     this.socket = host.connect(via, {
-      opened: (node) => {
-        this.node = node
-        this.heardMs = host.nowMs()
-        this.awaitSilence()
-        parts.onOpened(this)
-      },
+      opened: (node, cluster) => this.open(node, cluster),
       received: (response) => {
         this.heard()
         if (response._tag === "Answered" && response.shapes !== undefined) parts.onShapes(response)
@@ -123,6 +121,28 @@ export class Link {
 
   private get host(): Host {
     return this.with.host
+  }
+
+  private open(node: string, cluster: Identity | undefined): void {
+    if (!this.isOfOwn(cluster)) return
+    this.node = node
+    this.heardMs = this.host.nowMs()
+    this.awaitSilence()
+    if (cluster?.id === null) this.awaitId()
+    this.with.onOpened(this)
+  }
+
+  /** A cluster that is just being founded gets its id later. A guest may not ask, and learns it with its next link. */
+  private awaitId(): void {
+    const receive = (response: Response) => response._tag === "Status" && this.isOfOwn(response.cluster)
+    this.ask((id) => ({ _tag: "AskStatus", id, onceIdentified: true }), receive)
+  }
+
+  /** Gives the link up if its node is of another cluster. */
+  private isOfOwn(cluster: Identity | undefined): boolean {
+    const problem = this.with.pin.judge(cluster)
+    if (problem !== undefined) this.with.onLost(this, new SynodError("Unavailable", problem))
+    return problem === undefined
   }
 
   private deliver(response: Response): void {

@@ -7,6 +7,7 @@
  * @module
  */
 import type { Request, Response } from "../replicated/wire/messages.ts"
+import { ClusterPin } from "./ClusterPin.ts"
 import { SynodError } from "./errors.ts"
 import type { Cancel } from "./Host.ts"
 import { maxRedials, maxViaLength, pauseMs, redialMs } from "./limits.ts"
@@ -34,6 +35,7 @@ export interface RouteParts extends Pick<LinkParts, "host" | "tokens" | "onShape
 export class Route {
   /** The first bucket of its partition; `undefined` for the partition at the client's address. */
   readonly partition: number | undefined
+  readonly pin: ClusterPin = new ClusterPin()
   private link: Link | undefined
   /** A link that is opening, and will replace the other. */
   private next: Link | undefined
@@ -63,6 +65,7 @@ export class Route {
     this.linkParts = {
       ...parts,
       patience: new Patience(parts.host),
+      pin: this.pin,
       isNeeded: () => this.sent.size + this.waiting.size > 0,
       onOpened: (link) => this.opened(link),
       onLost: (link, error) => link === this.link ? this.lost(error) : this.failedToOpen(link, error),

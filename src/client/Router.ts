@@ -31,21 +31,27 @@ export class Router {
 
   routeOf({ target }: Invocation): Route {
     const from = this.owners.get(target)
-    if (from === undefined || from === this.homeFrom) return this.home
-    const route = this.others.get(from) ?? new Route(from, this.with)
-    this.others.set(from, route)
-    return route
+    return from === undefined ? this.home : this.routeTo(from)
   }
 
   /** Learns from the refusal of a request at this route. */
   learn({ target }: Invocation, { bucket, by, directory }: Moved, at: Route): void {
     if (at === this.home) this.homeFrom = by
     // A service without keys lives in the first partition.
-    this.owners.set(target, directory.findLast(({ from }) => from <= (bucket ?? 0))?.from ?? 0)
+    const owner = directory.findLast(({ from }) => from <= (bucket ?? 0))
+    this.owners.set(target, owner?.from ?? 0)
+    if (owner !== undefined) this.routeTo(owner.from).pin.hinted = owner.id
   }
 
   /** Makes the next request ask the home again. After a restore, a partition may be gone. */
   forget({ target }: Invocation): void {
     this.owners.delete(target)
+  }
+
+  private routeTo(from: number): Route {
+    if (from === this.homeFrom) return this.home
+    const route = this.others.get(from) ?? new Route(from, this.with)
+    this.others.set(from, route)
+    return route
   }
 }

@@ -3,6 +3,7 @@
  *
  * @module
  */
+import type { Identity } from "../model/Identity.ts"
 import { maxSharedFrameLength } from "../replicated/wire/limits.ts"
 import type { Request, Response } from "../replicated/wire/messages.ts"
 import { explainParameter, refusalStatusBase } from "../replicated/wire/refusals.ts"
@@ -43,6 +44,7 @@ const protocolsOf = (nodeToken: string | undefined): Array<string> => {
 interface Welcome {
   readonly node: string
   readonly frameBytes: number
+  readonly cluster?: Identity
 }
 
 const isWelcome = (json: unknown): json is Welcome =>
@@ -125,7 +127,7 @@ class WebSocketLine implements Socket {
     if (this.isOver) return
     if (this.welcome === undefined && isWelcome(json)) {
       this.welcome = json
-      return this.listener.opened(json.node)
+      return this.listener.opened(json.node, json.cluster)
     }
     if (this.welcome === undefined || !Array.isArray(json) || !json.every(isResponse)) {
       return this.lose("it does not speak Synod's protocol: is this a node's port for clients?")

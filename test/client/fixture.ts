@@ -82,7 +82,7 @@ export class Device {
     this.dials++
     const socket = world.connect(via, {
       lost: listener.lost,
-      opened: (node) => this.isOffline ? this.cut() : listener.opened(node),
+      opened: (...welcome) => this.isOffline ? this.cut() : listener.opened(...welcome),
       received: (response) => {
         if (line.isDead) return
         if (this.losesNext?.(response) !== true) return listener.received(response)

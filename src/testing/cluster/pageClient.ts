@@ -8,6 +8,7 @@ import { Cause, Effect, Exit as Ending, Predicate, Queue, type Scope, Stream } f
 import { Core } from "../../client/Core.ts"
 import { SynodError } from "../../client/errors.ts"
 import type { Host } from "../../client/Host.ts"
+import type { Errand } from "../../client/Route.ts"
 import type { Invocation, Result } from "../../client/Invocation.ts"
 import type { Query, Reader } from "../../client/LiveQueries.ts"
 import { violated } from "../../internal/invariant.ts"
@@ -16,7 +17,7 @@ import { type CallError, OutcomeUnknown, type QueryError, Unavailable } from "..
 import type { ReplicatedClientService } from "../../replicated/client/ReplicatedClientService.ts"
 import { actorOf } from "../../replicated/wire/actorOf.ts"
 import { tagOf } from "../../replicated/wire/envelopes.ts"
-import { Answered, type Exit, type Response } from "../../replicated/wire/messages.ts"
+import { Answered, AskStatus, type Exit, type Response } from "../../replicated/wire/messages.ts"
 
 /** Synod's own requests have services that no program can name. */
 const isForPage = (procedure: Procedure): boolean =>
@@ -55,6 +56,19 @@ const caughtUp = ({ liveQueries, router }: Core): Effect.Effect<void> =>
       { discard: true },
     )
   )
+
+/** Whether the page reaches, within a second, a node that waits for no id of its cluster. From then on, it keeps to that cluster. */
+const meetsCluster = ({ router: { home } }: Core): Effect.Effect<boolean> =>
+  Effect.callback<boolean>((resume) => {
+    const errand: Errand = {
+      kind: "read",
+      request: (id) => AskStatus({ id }),
+      take: (response) => resume(Effect.succeed(response._tag === "Status" && response.cluster?.id !== null)),
+      fail: () => resume(Effect.succeed(false)),
+    }
+    home.ask(errand)
+    return Effect.sync(() => home.withdraw(errand))
+  }).pipe(Effect.timeoutOrElse({ duration: "1 second", orElse: () => Effect.succeed(false) }))
 
 type Follow = (procedures: ReadonlyArray<Procedure>) => void
 
@@ -115,6 +129,8 @@ export const asPage = (
   const open = Effect.sync(() => new Core(host, { timeoutMs }))
   return Effect.map(Effect.acquireRelease(open, close), (core) => ({
     ...other,
+    // A day takes any status for proof that this client knows its cluster.
+    status: Effect.flatMap(meetsCluster(core), (hasMet) => hasMet ? other.status : Effect.succeed([])),
     call: (procedure) => isForPage(procedure) ? ask(core, procedure, callErrorOf) : other.call(procedure),
     query: (procedure, consistency) =>
       isForPage(procedure) && consistency === "linearizable"

@@ -8,6 +8,7 @@ import { Clock, Context, Effect, Random } from "effect"
 import { SynodError } from "../../client/errors.ts"
 import type { Host, Socket, SocketListener } from "../../client/Host.ts"
 import { Timers } from "../../internal/time/Timers.ts"
+import type { Identity } from "../../model/Identity.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import { type Directory, merge } from "../../model/Partition.ts"
 import type * as View from "../../model/View.ts"
@@ -108,10 +109,10 @@ class SimulatedSocket implements Socket {
       onKnown?.()
       onKnown = undefined
     }
-    const opened: Listener["opened"] = (node, send) => {
+    const opened: Listener["opened"] = (node, send, cluster) => {
       sendHere = send
       send(AskStatus({ id: statusId }))
-      if (via === undefined || via === node) this.open(node, send)
+      if (via === undefined || via === node) this.open(node, send, cluster)
       else onKnown = () => this.forward(via)
     }
     this.hop(transport, { opened, responded })
@@ -119,7 +120,7 @@ class SimulatedSocket implements Socket {
 
   private forward(via: string): void {
     this.hop(this.balancer.forwardTo(via), {
-      opened: (node, send) => this.open(node, send),
+      opened: (...welcome) => this.open(...welcome),
       responded: (response) => this.receive(response),
     })
   }
@@ -141,9 +142,9 @@ class SimulatedSocket implements Socket {
     }))
   }
 
-  private open(node: string, send: Socket["send"]): void {
+  private open(node: string, send: Socket["send"], cluster?: Identity): void {
     this.send = send
-    this.listener.opened(node)
+    this.listener.opened(node, cluster)
   }
 
   private receive(response: Response): void {
