@@ -82,13 +82,13 @@ const quotedFrom = (example: string): ReadonlyArray<string> => {
 }
 
 it("every example is run here", () => {
-  // The files of first-service, starter and tutorial make projects. Those of effect, shop, chat, sign-in, page-client, actors and changing-a-service need permissions,
+  // The files of first-service, starter, starter-react and tutorial make projects. Those of effect, shop, chat, sign-in, page-client, react, actors and changing-a-service need permissions,
   // and so do one-rule.ts, counting-raft.ts, plain-roles.ts, fixed-sequencer.ts, leader-lease.ts, round-robin.ts,
   // thrifty-accepts.ts, relay-groups.ts, registrar.ts and two-stores.ts. They have tests of their own.
   const examples = readdirSync("examples", { recursive: true, encoding: "utf8" })
     .filter((path) =>
       path.endsWith(".ts") &&
-      !/^((first-service|starter|tutorial|effect|shop|chat|sign-in|page-client|actors|changing-a-service)\/|one-rule|counting-raft|thrifty-accepts|relay-groups|plain-roles|fixed-sequencer|leader-lease|round-robin|registrar|two-stores)/
+      !/^((first-service|starter|starter-react|tutorial|effect|shop|chat|sign-in|page-client|react|actors|changing-a-service)\/|one-rule|counting-raft|thrifty-accepts|relay-groups|plain-roles|fixed-sequencer|leader-lease|round-robin|registrar|two-stores)/
         .test(path)
     )
   expect(examples.toSorted()).toEqual([...Object.keys(tells), shared].toSorted())

@@ -3,6 +3,7 @@ import { Cause, Effect, Layer, Schema, Stream } from "effect"
 import { afterEach, expect, it, vi } from "vitest"
 import { Atoms } from "../src/atom/mod.ts"
 import { ownTable, share } from "../src/actors/tables.ts"
+import { createClient } from "../src/client/mod.ts"
 import { open } from "../src/model/table/opening.ts"
 import { ActorKeys } from "../src/model/ActorKey.ts"
 import { Actor, Job, KeyValue, ProcessGroup, Table, Transaction } from "../src/mod.ts"
@@ -16,6 +17,7 @@ import {
   Raft,
   RegisterProtocol,
 } from "../src/protocols/mod.ts"
+import { useCall } from "../src/react/mod.ts"
 import { Network, Node, Storage } from "../src/serve/mod.ts"
 import { TestCluster } from "../src/testing/mod.ts"
 import { Lines, Room } from "./actors/fixture.ts"
@@ -53,6 +55,8 @@ const calls: Record<string, (options: never) => unknown> = {
   "Job.Job.enqueue": (options) => Job.make("Job", { payload: Schema.Int, run: () => Effect.void }).enqueue(1, options),
   "Atoms.Atoms.pages": (options) => atoms.pages(() => Stream.never, options),
   "Atoms.Atoms.call": (options) => atoms.call(() => Effect.void, options),
+  "useCall": (options) =>
+    useCall(createClient<{ KeyValue: typeof KeyValue }>({ url: "http://localhost" }).KeyValue.Put, options),
   "ProcessGroup.Group.join": (options) => inCluster(Effect.scoped(group.join(options))),
   "ProcessGroup.Group.enlist": (options) => inCluster(Effect.scoped(group.enlist(options))),
   "ProcessGroup.Group.coordinate": (options) => inCluster(group.coordinate(() => Effect.void, options)),
