@@ -30,7 +30,7 @@ import { makeWorker } from "./jobs/worker.ts"
 import { check as checkMigrations, PayloadMigrations } from "./PayloadMigrations.ts"
 import type { JobTypes } from "./types.ts"
 
-export { type StandIn, standIn } from "./jobs/StandIn.ts"
+export * from "./jobs/StandIn.ts"
 export type { Attempt, Offer, Worker } from "./jobs/Work.ts"
 
 /** The options of `Job.make`. */

@@ -11,10 +11,18 @@ import type * as Message from "./Message.ts"
 import type { Fields } from "./Role.ts"
 import type { Emits, Sends, Timers } from "./Step.ts"
 
-/** The fields that a variant adds. `Parameters` and `ReturnType` see the last signature with the bound of `F`, which adds none. */
+/**
+ * The fields that a variant adds. `Parameters` and `ReturnType` see the last signature with the bound of `F`, which adds none.
+ *
+ * @internal
+ */
 export type AddedFields<F extends Fields> = string extends keyof F ? Record<never, never> : F
 
-/** The messages that a variant adds. The bound of `Kinds` adds none either. */
+/**
+ * The messages that a variant adds. The bound of `Kinds` adds none either.
+ *
+ * @internal
+ */
 export type AddedMessages<Kinds extends ReadonlyArray<Message.Kind>> = string extends Kinds[number]["tag"] ? never
   : Message.Of<Kinds>
 
@@ -74,6 +82,8 @@ type ExplainedHandlers<Option extends string, Given, Expected, Nouns> = [Given] 
 /**
  * The options `Changes` of a variant. The first three types are inferred from its options `rules`, `on` and `onTimer`. `Outer`
  * says by what its handlers are grouped, if they are.
+ *
+ * @internal
  */
 export type Explained<
   GivenRules,

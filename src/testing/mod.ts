@@ -22,10 +22,12 @@ export { type EnqueuedJob, type SentMessage, TestActor, type TestActorService } 
 
 // The stories that `check` finds in actors
 export { replayStory } from "./stories/replayStory.ts"
+export type { Actors, Scenarios } from "./stories/Program.ts"
 export type { Story } from "./stories/Step.ts"
 
 // Clusters in this process
 export { TestCluster, type TestClusterOptions, type TestClusterService, type TestNode } from "./cluster/TestCluster.ts"
+
 export type { TestJob, TestWorkers } from "./cluster/jobs.ts"
 export { Cluster, Nemesis, Simulation } from "./simulation/mod.ts"
 export { NodeDown } from "./simulation/Cluster.ts"

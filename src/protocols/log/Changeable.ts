@@ -35,7 +35,11 @@ export interface Changes<State, Receives extends Message.Any, Rules, Timer exten
 /** A variant always gets the rule `spread` of its original, even where the type of the rules lets a literal leave it out. */
 type Complete<Rules> = Rules & Required<Pick<Rules, keyof Rules & "spread">>
 
-/** The changes of a variant that adds the fields `F` and the messages `Own`. */
+/**
+ * The changes of a variant that adds the fields `F` and the messages `Own`.
+ *
+ * @internal
+ */
 interface ChangesWith<
   State,
   Receives extends Message.Any,

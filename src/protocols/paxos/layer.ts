@@ -93,7 +93,11 @@ export interface Added<A extends Fields, P extends Fields, L extends Fields, Mes
   }
 }
 
-/** The changes of a variant that adds the fields `A`, `P` and `L`, and the messages `Own`. */
+/**
+ * The changes of a variant that adds the fields `A`, `P` and `L`, and the messages `Own`.
+ *
+ * @internal
+ */
 interface ChangesWith<A extends Fields, P extends Fields, L extends Fields, Own extends Message.Any>
   extends
     Omit<Changes<Extended<AcceptorState, A>, Extended<ProposerState, P>, Extended<LearnerState, L>, Own>, "rules"> {
@@ -101,6 +105,7 @@ interface ChangesWith<A extends Fields, P extends Fields, L extends Fields, Own 
   readonly rules?: (original: PaxosRules & Replication) => Written<PaxosRules & Replication, ProposerState, P, Own>
 }
 
+/** @internal */
 type Kinds = ReadonlyArray<Message.Kind>
 
 const optionsOfVariant = ["name", ...differences, ...names]
@@ -149,7 +154,7 @@ export const variant: {
         ["role"]
       >,
   ): ConsensusProtocol.ConsensusProtocol
-} = (checked: object) => {
+} = (checked: object): ConsensusProtocol.ConsensusProtocol => {
   // Only the caller knows the fields and the messages that its handlers were checked against.
   const changes = checked as Added<Fields, Fields, Fields, readonly []> & Changes
   const { messages, name, on = {}, onTimer = {}, rules: change, state = {} } = changes

@@ -4,7 +4,8 @@
  * @module
  */
 import { Effect, type Scope } from "effect"
-import { problemWithStandIns, type StandIn } from "../../actors/jobs/StandIn.ts"
+import { problemWithStandIns } from "../../actors/jobs/problemWithStandIns.ts"
+import type { StandIn } from "../../actors/jobs/StandIn.ts"
 import { worksOf } from "../../actors/jobs/Work.ts"
 import type { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import type { Invariant } from "../../replicated/Invariant.ts"

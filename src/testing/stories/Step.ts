@@ -63,7 +63,11 @@ export interface RecordedCall extends Omit<Call, "_tag"> {
   readonly answer: Schema.Json
 }
 
-/** One thing that happens to a program's actors. */
+/**
+ * One thing that happens to a program's actors.
+ *
+ * @internal
+ */
 export type Step = Call | Message | Timer | Wait | OfJob
 
 /** Steps from an empty cluster on. */

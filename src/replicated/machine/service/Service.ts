@@ -110,9 +110,7 @@ export type Program<A, E = never, R = never> = Generator<Effect.Effect<unknown, 
 export type Body<A, E = never, R = never> = Program<A, E, R> | Effect.Effect<A, E, R>
 
 /** Required by a call of the service with this name. A service meets the requirement by listing it in `uses`. */
-export interface Uses<Name extends string> {
-  /** It comes first, so that the last line of a type error quotes it. */
-  readonly "~cure"?: `add ${Name} to the option uses`
+export interface Uses<out Name extends string> {
   readonly "~uses": Name
 }
 

@@ -2,7 +2,7 @@
 import { afterEach, expect, it, vi } from "@effect/vitest"
 import { Clock, Context, Effect, Random, Result, Schema } from "effect"
 import { Rpc, RpcGroup, RpcMiddleware } from "effect/rpc"
-import { Actor, Invariant, Job, ReadOnly } from "@synod/synod"
+import { Actor, Invariant, Job, type JobFailed, ReadOnly } from "@synod/synod"
 import { Extensions } from "../../../../src/cli/Extensions.ts"
 import { Subjects } from "../../../../src/cli/subjects.ts"
 import { ReadSet } from "../../../../src/replicated/machine/run/ReadSet.ts"
@@ -86,7 +86,7 @@ it.effect("a job ends as its stand-in says, or else at random, and its real work
       })
     const Print = jobOf("Print")
     const Stamp = jobOf("Stamp")
-    const note = (seen: Set<string>) => ({ result }: Actor.JobResult<null, string>) =>
+    const note = (seen: Set<string>) => ({ result }: Actor.JobResult<null, string, JobFailed>) =>
       Effect.sync(() => void Result.map(result, (text) => seen.add(text)))
     const server = Actor.implement(Poster, {
       uses: [Print, Stamp],
