@@ -111,7 +111,7 @@ export interface LiveParts {
 export class LiveQueries {
   /** How many calls have waited to be shown. */
   writes = 0
-  private readonly queries = new Set<Query>()
+  readonly queries: Set<Query> = new Set()
   private readonly feeds = new Map<Route, Feed<Query>>()
   private readonly waiters = new Set<Waiter>()
   /** Results that belong to no round. */

@@ -47,15 +47,16 @@ const ask = <E>(core: Core, procedure: Procedure, errorOf: (error: SynodError, p
     return Effect.sync(core.call(invocationOf(procedure), take))
   })
 
-const caughtUp = ({ liveQueries, router }: Core): Effect.Effect<void> =>
-  Effect.suspend(() =>
-    Effect.forEach(
-      router.routes,
-      (route) =>
-        Effect.callback<void>((resume) => Effect.sync(liveQueries.whenShown(route, () => resume(Effect.void)))),
-      { discard: true },
-    )
+/** A call waits for a late query only if that has the call's target. So this waits as a call to each target would. */
+const caughtUp = ({ liveQueries }: Core): Effect.Effect<void> => {
+  const shown = ({ invocation: { target }, route }: Query) =>
+    Effect.callback<void>((resume) => Effect.sync(liveQueries.whenShown(route, () => resume(Effect.void), target)))
+  const all = Effect.suspend(() =>
+    Effect.forEach([...liveQueries.queries], shown, { concurrency: "unbounded", discard: true })
   )
+  // A page's listeners have run by then, but the streams have yet to take their answers from a queue.
+  return Effect.andThen(all, Effect.sleep(1))
+}
 
 /** Whether the page reaches, within a second, a node that waits for no id of its cluster. From then on, it keeps to that cluster. */
 const meetsCluster = ({ router: { home } }: Core): Effect.Effect<boolean> =>
