@@ -98,7 +98,7 @@ export interface CheckpointFiles {
 export interface RowStores {
   /** Without it, checkpoints travel only as parts. */
   readonly files?: CheckpointFiles
-  /** Begins to load what the first `open` would have to load. A failure is left for that to report. */
+  /** Begins the slow work of the first `open`. A failure is left for that to report. */
   preload?(): void
   /** Opens a copy of a checkpoint, or an empty store. */
   open(checkpoint?: string): RowStore

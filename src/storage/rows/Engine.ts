@@ -57,7 +57,7 @@ export interface Engine {
   /** Engines of the same format can open each other's files. */
   readonly format: string
   readonly checkpoints: ReadonlyArray<string>
-  /** Begins to load its native code, if it can. */
+  /** Begins to load its native code and to open an empty database, if it can. */
   preload?(): void
   /** Opens a copy of a checkpoint, or an empty database. */
   open(checkpoint: string | undefined): Database

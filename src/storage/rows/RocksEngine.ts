@@ -8,7 +8,7 @@ import { Buffer } from "node:buffer"
 import * as fs from "node:fs"
 import { rm } from "node:fs/promises"
 import { crc32 } from "node:zlib"
-import { Effect } from "effect"
+import { Effect, type Fiber } from "effect"
 import { makeDirectory, sync } from "../../internal/durable.ts"
 import type { Source } from "../../model/Text.ts"
 import { Damage, Missing } from "../sqlite/failures.ts"
@@ -117,6 +117,9 @@ export class RocksEngine implements Engine {
   private readonly scratch: ScratchFiles
   private opened = 0
   private staged = 0
+  /** An empty database that `preload` has opened, for the next store. */
+  private spare: Database | undefined
+  private preloading: Fiber.Fiber<void> | undefined
   private readonly stopCollecting = collectSooner(() => this.opened > 0)
 
   /** `explain` hears of each failure, and makes its error. */
@@ -136,32 +139,20 @@ export class RocksEngine implements Engine {
 
   /** After a failure, `open` tries again, and says why. */
   preload(): void {
-    Effect.runFork(Effect.ignore(preloadBinding))
+    const openSpare = Effect.try(() => {
+      if (this.opened === 0) this.spare = this.connect(undefined)
+    })
+    this.preloading ??= Effect.runFork(
+      Effect.ignore(Effect.andThen(preloadBinding, Effect.delay(openSpare, "20 millis"))),
+    )
   }
 
   open(checkpoint: string | undefined): Database {
-    loadBinding()
-    const path = `${this.directory}/open.${++this.opened}`
-    const db = this.attempt(() => {
-      const from = checkpoint === undefined ? undefined : this.existing(checkpoint)
-      fs.mkdirSync(path, { recursive: true, mode: 0o700 })
-      if (from !== undefined) this.copy(from, path)
-      return checkpoint === undefined ? new Connection(path, false) : connectTo(checkpoint, path, false)
-    })
-    const writeBack = new WriteBack({ directory: path, isCompacting: () => db.isCompacting, onFailure: this.explain })
-    return {
-      ...this.readerOf(db, () => db.destroy()),
-      getMany: (keys) => this.attempt(() => db.getMany(keys)),
-      set: (key, text) => this.attempt(() => db.set(key, text)),
-      reserve: (length) => db.reserve(length),
-      checkpoint: (name) =>
-        this.await(async () => {
-          db.set(seal, name)
-          await writeBack.during(db.checkpoint(this.pathOf(name)))
-          syncNames(this.directory)
-        }),
-      compact: (interval) => this.await(() => writeBack.during(db.compact(interval))),
-    }
+    const { spare } = this
+    this.spare = undefined
+    if (spare !== undefined && checkpoint === undefined) return spare
+    spare?.close()
+    return this.connect(checkpoint)
   }
 
   read(checkpoint: string): Reader {
@@ -215,10 +206,36 @@ export class RocksEngine implements Engine {
 
   /** Closes all databases, and removes everything but the checkpoints. */
   close(): void {
+    this.preloading?.interruptUnsafe()
     this.stopCollecting()
     this.scratch.close()
     for (const reader of this.readers) reader.close()
     clearRows(this.directory)
+  }
+
+  private connect(checkpoint: string | undefined): Database {
+    loadBinding()
+    const path = `${this.directory}/open.${++this.opened}`
+    const db = this.attempt(() => {
+      const from = checkpoint === undefined ? undefined : this.existing(checkpoint)
+      fs.mkdirSync(path, { recursive: true, mode: 0o700 })
+      if (from !== undefined) this.copy(from, path)
+      return checkpoint === undefined ? new Connection(path, false) : connectTo(checkpoint, path, false)
+    })
+    const writeBack = new WriteBack({ directory: path, isCompacting: () => db.isCompacting, onFailure: this.explain })
+    return {
+      ...this.readerOf(db, () => db.destroy()),
+      getMany: (keys) => this.attempt(() => db.getMany(keys)),
+      set: (key, text) => this.attempt(() => db.set(key, text)),
+      reserve: (length) => db.reserve(length),
+      checkpoint: (name) =>
+        this.await(async () => {
+          db.set(seal, name)
+          await writeBack.during(db.checkpoint(this.pathOf(name)))
+          syncNames(this.directory)
+        }),
+      compact: (interval) => this.await(() => writeBack.during(db.compact(interval))),
+    }
   }
 
   private readerOf(db: Connection, close: () => void, attempt = this.attempt.bind(this)): Reader {

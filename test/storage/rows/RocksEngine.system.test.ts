@@ -192,3 +192,14 @@ it.live("work that was asked for before the store closed may begin afterwards", 
     expect(pairsOf(stores.open("a"))).toHaveLength(1000)
     expect(() => pairsOf(store)).toThrow("closed")
   }))
+
+it.live("the first store takes the database that a preload has opened", () =>
+  Effect.gen(function* () {
+    const { engine, names, stores } = yield* diskAt()
+    engine.preload()
+    yield* Effect.promise(() => vi.waitFor(() => expect(names()).toEqual(["open.1"]), 60_000))
+    yield* filled(stores.open()).checkpoint("a")
+    expect(names()).toEqual(["a", "open.1"])
+    expect(pairsOf(stores.open("a"))).toHaveLength(keys.length)
+    expect(pairsOf(stores.open())).toEqual([])
+  }))
