@@ -226,3 +226,18 @@ world(
       expect(Math.min(...pausesMs)).toBeGreaterThanOrEqual(20)
     }),
 )
+
+world(
+  "removals reach the store slice by slice, although their write sets are short",
+  (log) =>
+    Effect.gen(function* () {
+      const rows = { stores: new Stores(new MemoryEngine(Effect.void)), heapLength: 100_000 }
+      const client = yield* scriptedOn(log, { services: [Shredder], rows, compactAfterLength: 1e9 })
+      yield* client.call(yield* client.open, 1, "Shredder.Begin", null)
+      yield* Effect.sleep("150 millis")
+      using advance = vi.spyOn(Base.prototype, "advance")
+      yield* Effect.sleep("2 seconds")
+      expect(advance.mock.contexts.at(-1)).toMatchObject({ size: 0 })
+      expect(Math.max(...advance.mock.calls.map(([, waiting]) => waiting))).toBeLessThanOrEqual(1100)
+    }),
+)

@@ -97,9 +97,9 @@ it("after a short try that was stopped, the next turn waits for quick work", () 
   expect(offeredMs).toBe(15)
 })
 
-it.for([[0, 5], [50, 50], [Infinity, 105]] as const)(
-  "if the store is behind for %d ms after a slow run, the next one begins after %d ms",
-  ([behindMs, beginMs]) => {
+it.for([[0, 1000, 5], [200, 1000, 200], [Infinity, 1000, 500], [Infinity, 0, 5], [Infinity, 1e6, 1000]] as const)(
+  "if the store is behind for %d ms after a slow run with %i rows, the next one begins after %d ms",
+  ([behindMs, rows, beginMs]) => {
     const timers: Array<() => void> = []
     let [nowMs, offeredMs] = [0, NaN]
     const after = (ms: number, task: () => void) => (timers.push(() => (nowMs += ms, task())), () => {})
@@ -107,11 +107,25 @@ it.for([[0, 5], [50, 50], [Infinity, 105]] as const)(
     const runnable = { procedure: "Shop.Fill", actor: "large", limitMs: 5000 }
     turns.isStoring = () => nowMs < behindMs
     turns.ran(runnable, 30)
+    turns.changedStoredRows("slow", rows)
     turns.awaitTurn({ runnable, offer: () => (offeredMs = nowMs, true) })
     for (const timer of timers) timer()
     expect(offeredMs).toBe(beginMs)
   },
 )
+
+it("due rows wait for the store after their own rows, but calls and slow runs do not hold them up", () => {
+  const mayRunAfter = (by: "due" | "slow", name: "due" | "calls", isStoring: boolean) => {
+    const turns = new Turns({ nowMs: () => 0, after: () => () => {} })
+    turns.isStoring = () => isStoring
+    turns.changedStoredRows(by, 500)
+    return turns.mayRun(name, () => {})
+  }
+  expect(mayRunAfter("due", "due", true)).toBe(false)
+  expect(mayRunAfter("due", "due", false)).toBe(true)
+  expect(mayRunAfter("due", "calls", true)).toBe(true)
+  expect(mayRunAfter("slow", "due", true)).toBe(true)
+})
 
 it("shorter runs use the pause before a long one, and do not put that off", () => {
   let [nowMs, timer] = [0, undefined as (() => void) | undefined]

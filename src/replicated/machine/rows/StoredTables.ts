@@ -218,6 +218,7 @@ export class StoredTables {
   /** Whether the store may have keys of tables that are gone. */
   private hasLeftovers = true
   private lastId: number
+  private lastSize = 0
   private readonly cache: RowCache
 
   /** It caches rows of up to twice this length. */
@@ -246,6 +247,17 @@ export class StoredTables {
   /** The length of the rows that were read since the last write. Those that have changed stay in the heap until the next. */
   get readLength(): number {
     return this.cache.addedLength
+  }
+
+  /** How many rows its tables have gained or lost together, since this was last called. */
+  takeChangeInSize(records: Records): number {
+    const before = this.lastSize
+    this.lastSize = 0
+    for (const { path, service } of this.places.values()) {
+      const rows = partAt(records.get(service)?.data.stored, path)
+      if (rows instanceof Rows) this.lastSize += rows.size
+    }
+    return Math.abs(this.lastSize - before)
   }
 
   /** Gives a table of the heap an empty base. */

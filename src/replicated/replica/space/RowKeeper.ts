@@ -39,6 +39,9 @@ const stepMs = 7
 /** The rest between two steps of a move while calls go on. All nodes move at once, so each must leave most of its time to those. */
 const movingRest = Effect.andThen(Effect.sleep(4 * stepMs), rest)
 
+/** A snapshot waits for the store's timed steps during so many batches. On a node with no time to spare, they may never suffice. */
+const patientBatches = 32
+
 /** The share of `heapLength` for each of the two generations of the cache. */
 const cacheShare = 1 / 16
 
@@ -55,6 +58,8 @@ export class RowKeeper {
   private isWriteDue = false
   /** How many batches were installed when it last began to rest. */
   private batchesAtRest = 0
+  /** How many batches were installed when a snapshot began to wait for the store. */
+  private batchesAtSnapshot: number | undefined
   /** The tables whose checkpoint is under way. */
   private frozen: StoredTables | undefined
   /** Each compaction waits for the checkpoint that frees the files of the last one. */
@@ -76,11 +81,16 @@ export class RowKeeper {
   }
 
   /**
-   * Returns whether the store is ready for a snapshot, which must hold every row that the store lacks. First it takes a step
-   * without a time limit, unless a move is far from done.
+   * Returns whether the store is ready for a snapshot, which must hold every row that the store lacks. First it takes a step,
+   * unless a move is far from done. That step has no time limit if the snapshot is urgent.
    */
   prepareSnapshot(): boolean {
-    if (this.waiting <= knobs.changesPerStep || this.with.machine.tables?.isMoving !== true) this.moveLarge(untimed())
+    const { budget, machine: { batches, tables } } = this.with
+    const isUrgent = budget.isTight || batches >= (this.batchesAtSnapshot ??= batches) + patientBatches
+    if (this.waiting <= knobs.changesPerStep || tables?.isMoving !== true) {
+      this.moveLarge(isUrgent ? untimed() : this.beginStep())
+    }
+    if (!this.isBehind) this.batchesAtSnapshot = undefined
     return !this.isBehind
   }
 
@@ -178,8 +188,8 @@ export class RowKeeper {
   }
 
   /**
-   * Loading the engine takes about 50 ms, and all nodes reach `heapLength` at the same slot. So each loads it earlier, at
-   * a length of its own, while the others make up the majority.
+   * Loading the engine and opening a database take about 50 ms each, and all nodes reach `heapLength` at the same slot. So each
+   * does both earlier, at a length of its own, while the others make up the majority.
    */
   private preloadIfNear(): void {
     const { heapLength, machine, origin, stores } = this.with

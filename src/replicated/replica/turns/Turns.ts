@@ -68,8 +68,8 @@ const callersMs = 1000
 /** The longest that a class gives way to others. */
 const maxGivingWayMs = 50
 
-/** The pause before a slow run is up to this much longer while the store is behind. Otherwise its steps would have to grow. */
-const storingMs = 75
+/** How long work may wait for the store: for each row that it has added or removed, and in all. A busy node needs half of that. */
+const storingMs = { perRow: 0.5, maximum: 1000 }
 
 /** If a turn has not been used after this long, the next one begins. Its holder may be waiting for the log. */
 const turnMs = 250
@@ -169,6 +169,8 @@ export class Turns {
   private usualLogMs = Infinity
   /** Whether the log was much slower than usual for the latest full slice of due rows. */
   private wasLogDelayed = false
+  /** Until when slow runs and due rows may wait for the store. Each waits only for its own rows, so neither can starve the other. */
+  private readonly storingUntilMs = { slow: -Infinity, due: -Infinity }
   private readonly calledMs = { ordinary: -Infinity, bulk: -Infinity }
   /** When the latest short try was stopped. */
   private triedMs = -Infinity
@@ -199,7 +201,7 @@ export class Turns {
   mayRun(name: Class, wake: () => void): boolean {
     const account = this.accounts[name]
     if (account.cancelWait === undefined) {
-      const waitMs = this.waitMs(account)
+      const waitMs = name === "due" && this.awaitsStore("due") ? quietMs.minimum : this.waitMs(account)
       if (waitMs < epsilonMs) return true
       this.wait(account, waitMs)
     }
@@ -260,6 +262,14 @@ export class Turns {
     if (hasClients && isDelayed) this.wait(due, Math.min(delayMs, briefMs))
     // A single node decides without a look at its sockets, and so within the rest after the slice.
     else if (due.cancelWait !== undefined) this.rest("due")
+  }
+
+  /**
+   * Notes that a slow run or a full slice of due rows has added so many rows to the disk, or removed them. The next one waits until
+   * the store has caught up. Otherwise the store's steps would have to grow, and every call waits for those.
+   */
+  changedStoredRows(by: keyof Turns["storingUntilMs"], count: number): void {
+    this.storingUntilMs[by] = this.nowMs() + Math.min(count * storingMs.perRow, storingMs.maximum)
   }
 
   // Slow runs.
@@ -364,6 +374,10 @@ export class Turns {
     this.cancelOffer = undefined
   }
 
+  private awaitsStore(work: keyof Turns["storingUntilMs"]): boolean {
+    return this.isStoring() && this.nowMs() < this.storingUntilMs[work]
+  }
+
   private waitMs(account: Account): number {
     const untilMs = Math.max(account.solventMs, account.givesWayUntilMs)
     if (untilMs === -Infinity) return 0
@@ -446,11 +460,11 @@ export class Turns {
 
   /** When the turn of a slow run may begin, unless more quick work comes first. */
   private beginMs(runnable: Runnable): number {
+    if (this.awaitsStore("slow")) return this.nowMs() + quietMs.minimum
     const { endMs, ms } = this.slow
     const activeMs = this.activeMs(this.nowMs())
-    const isStoring = this.isStoring()
-    const busyMs = isStoring || this.hasTransactions(runnable.transaction) ? this.nowMs() : activeMs
-    const pauseEndMs = this.pauseEndMs(runnable) + (isStoring ? storingMs : 0)
+    const busyMs = this.hasTransactions(runnable.transaction) ? this.nowMs() : activeMs
+    const pauseEndMs = this.pauseEndMs(runnable)
     const quietAtMs = Math.max(endMs, busyMs) + Num.clamp(ms / 8, quietMs)
     const settledMs = endMs + settlingMsAfter(ms)
     const restedMs = Math.min(this.triedMs + 3 * shortTryMs, Math.max(this.triedMs, activeMs) + quietMs.minimum)

@@ -26,6 +26,9 @@ export interface InstallerParts extends Pick<Core, "machine" | "budget" | "soon"
   readonly onNotice: (notice: Notice) => void
 }
 
+/** A removal takes only a few characters of a write set, but as much of the store's time as a row of this length. */
+const lengthPerStoredRow = 128
+
 const writeSetAt = (last: LoggedPart, joined: string, slot: Slot, index: number): WriteSet => {
   try {
     return toWriteSet(last, joined)
@@ -64,7 +67,8 @@ export class Installer {
     onAnswered(own?.late)
     budget.applied(0, writeSet.services.length)
     const hasReadMuch = machine.tables !== undefined && machine.tables.readLength > knobs.readLengthPerCatchUp
-    this.catchUpAfter(part.count * length, hasReadMuch)
+    const storedRows = machine.tables === undefined ? 0 : machine.tables.takeChangeInSize(machine.records)
+    this.catchUpAfter(Math.max(part.count * length, storedRows * lengthPerStoredRow), hasReadMuch)
     return hasReadMuch ? Infinity : Math.max(writeSet.entries + writeSet.dueRows, part.count * length / costOfRow)
   }
 

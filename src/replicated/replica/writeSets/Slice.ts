@@ -270,7 +270,11 @@ export class Slice implements Pace {
     if (this.draft.requests.length > 0) turns.used("calls", calls)
     for (const kind of this.called) turns.noteCall(kind)
     if (this.rows.size > 0 || due >= batchSliceMs / 2) turns.used("due", due)
-    if (this.isFullOfRows) turns.giveWay("due", this.storedRows * givingWayMsPerRow)
+    if (this.isFullOfRows) {
+      turns.giveWay("due", this.storedRows * givingWayMsPerRow)
+      turns.changedStoredRows("due", this.storedRows)
+    }
+    if (this.hadSlowRun) turns.changedStoredRows("slow", this.storedRows)
     agendas.settle(this.cut)
   }
 
