@@ -43,8 +43,13 @@ export * as Migration from "./replicated/machine/deploy/Migration.ts"
 export { ReadOnly } from "./replicated/machine/service/annotations.ts"
 
 // Calling services
-export { type Options as ClientOptions, ReplicatedClient } from "./replicated/client/ReplicatedClient.ts"
-export * as WebSocketClient from "./replicated/client/portable.ts"
+export { ReplicatedClient } from "./connect/ReplicatedClient.ts"
+// Inferred types name this class, which has no Layers. A program that emits declarations must be able to import it.
+export type {
+  Options as ClientOptions,
+  ReplicatedClient as ReplicatedClientKey,
+} from "./replicated/client/ReplicatedClient.ts"
+export * as WebSocketClient from "./connect/portable.ts"
 export type { CallOptions, ReadOptions } from "./replicated/client/TypedClient.ts"
 export type {
   Changes,

@@ -6,7 +6,7 @@
 import { Array as Arr, Effect, Layer } from "effect"
 import * as process from "node:process"
 import { KeyValue, ProcessGroup } from "../../src/mod.ts"
-import * as WebSocketClient from "../../src/replicated/client/WebSocketClient.ts"
+import * as WebSocketClient from "../../src/connect/WebSocketClient.ts"
 import { place } from "../live/SynodCluster.ts"
 import { usages } from "../live/Usage.ts"
 

@@ -6,7 +6,7 @@
 import * as NodeRuntime from "@effect/platform-node-shared/NodeRuntime"
 import { Effect, Logger } from "effect"
 import { leaveAsyncContext, LimitExceeded, type ReplicatedClient } from "../../src/mod.ts"
-import * as WebSocketClient from "../../src/replicated/client/WebSocketClient.ts"
+import * as WebSocketClient from "../../src/connect/WebSocketClient.ts"
 import { keyBytes, type Refusal } from "./Load.ts"
 import { say, serveOrders, type Store } from "./orders.ts"
 

@@ -5,11 +5,11 @@
  * @module
  */
 import { Array as Arr, Clock, Context, Effect, References } from "effect"
+import { make, ReplicatedClient } from "../../src/connect/ReplicatedClient.ts"
 import { monotonicMs } from "../../src/internal/time/monotonicMs.ts"
 import { Timers } from "../../src/internal/time/Timers.ts"
 import { NodeId } from "../../src/model/NodeId.ts"
 import { atClientPort } from "../../src/replicated/client/Discovery.ts"
-import { make, ReplicatedClient } from "../../src/replicated/client/ReplicatedClient.ts"
 import { StateMachine } from "../../src/replicated/machine/StateMachine.ts"
 import { tablesWithin } from "../../src/replicated/machine/stored/moves.ts"
 import { Machine } from "../../src/replicated/replica/core.ts"

@@ -4,9 +4,9 @@
  * @module
  */
 import { Array as Arr, Duration, Effect, type Scope } from "effect"
+import { make, ReplicatedClient } from "../../src/connect/ReplicatedClient.ts"
 import { Transaction } from "../../src/mod.ts"
-import { make, ReplicatedClient } from "../../src/replicated/client/ReplicatedClient.ts"
-import * as WebSocketClient from "../../src/replicated/client/WebSocketClient.ts"
+import * as WebSocketClient from "../../src/connect/WebSocketClient.ts"
 import { Bank } from "../../src/testing/builtin/bank/Bank.ts"
 import { median, type Section } from "../../src/testing/compare/report/Report.ts"
 import { accounts, type Both } from "./Banks.ts"

@@ -6,7 +6,7 @@
 import { Array as Arr, Effect, Fiber, type Scope } from "effect"
 import type { ReplicatedClient } from "@synod/synod"
 import type { Process } from "../../src/internal/Process.ts"
-import * as Rows from "../../src/replicated/client/Rows.ts"
+import * as Rows from "../../src/partitions/client/Rows.ts"
 import { KeyValue } from "../../src/services/keyvalue/mod.ts"
 import { at } from "../../src/testing/compare/at.ts"
 import { addsByHttp, type Call, calledKeys, type Calls, drained, manyCallers, toEachKey } from "../actors/loads.ts"

@@ -5,9 +5,9 @@
  */
 import { Effect } from "effect"
 import { buckets, type Partition, type Range } from "../model/Partition.ts"
-import * as Each from "../replicated/client/partitions/each.ts"
+import * as Each from "../partitions/client/each.ts"
+import { whyIdle } from "../partitions/names.ts"
 import { ReplicatedClient } from "../replicated/client/ReplicatedClient.ts"
-import { whyIdle } from "../replicated/wire/partitions.ts"
 import { PartitionRefused } from "../partitions/contract.ts"
 
 /** Empty if there is only one. A restored partition still lists those of its source, which must be left alone. */

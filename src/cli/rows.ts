@@ -8,7 +8,7 @@ import { counted } from "../internal/counted.ts"
 import { escapeLines } from "../internal/escape.ts"
 import { messageOf } from "../internal/messageOf.ts"
 import { readText } from "../internal/text.ts"
-import * as Rows from "../replicated/client/Rows.ts"
+import * as Rows from "../partitions/client/Rows.ts"
 import {
   type Changed,
   type Delete,

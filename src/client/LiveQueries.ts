@@ -4,7 +4,7 @@
  * @module
  */
 import type { Answered, Exit, Request, Response } from "../replicated/wire/messages.ts"
-import type { Moved } from "../replicated/wire/partitions.ts"
+import type { Moved } from "../replicated/wire/ownership.ts"
 import { SynodError } from "./errors.ts"
 import { Feed, type Member } from "./Feed.ts"
 import type { Cancel, Host } from "./Host.ts"

@@ -215,7 +215,7 @@ export class Route {
 
   // Links.
 
-  /** The names are those of `forwardingName` in `replicated/wire/partitions.ts`. */
+  /** The names are those of `forwardingName` in `partitions/names.ts`. */
   private viaOf(node: string | undefined): string | undefined {
     return this.partition === undefined ? node : `_p${this.partition}.${node ?? ""}`.slice(0, maxViaLength)
   }

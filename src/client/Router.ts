@@ -5,7 +5,7 @@
  * @module
  */
 import { Recent } from "../internal/Recent.ts"
-import type { Moved } from "../replicated/wire/partitions.ts"
+import type { Moved } from "../replicated/wire/ownership.ts"
 import type { Invocation } from "./Invocation.ts"
 import { maxOwners } from "./limits.ts"
 import { Route, type RouteParts } from "./Route.ts"

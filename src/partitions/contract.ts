@@ -9,8 +9,8 @@ import * as RpcGroup from "effect/rpc/RpcGroup"
 import { Directory, Partition } from "../model/Partition.ts"
 import { ForOperators, NonTransactional, ReadOnly } from "../replicated/machine/service/annotations.ts"
 import * as ReplicatedService from "../replicated/ReplicatedService.ts"
-import { reportEnvelope } from "../replicated/wire/envelopes.ts"
-import * as Wire from "../replicated/wire/partitions.ts"
+import * as Wire from "../replicated/wire/ownership.ts"
+import { serviceName } from "./names.ts"
 import { Credentials, Joining, Samples } from "./state.ts"
 
 /** A partition refuses a step, and nothing has changed. */
@@ -28,7 +28,7 @@ export const noPartitions =
 const [error, epoch] = [PartitionRefused, Schema.Natural]
 
 /** A node runs this service if it has actors, and one leader. */
-export const Partitions = ReplicatedService.contract(reportEnvelope.service, {
+export const Partitions = ReplicatedService.contract(serviceName, {
   rpcs: RpcGroup.make(
     Rpc.make("Report", { success: Wire.Report }).annotate(ReadOnly, true).annotate(ForOperators, false),
     // Exchanges directories. The target of a split begins to serve when it finds itself in one.

@@ -6,8 +6,9 @@
 import { Clock, Effect, Record, Struct } from "effect"
 import { merge, ownerOf, type Partition, rangeAt } from "../model/Partition.ts"
 import * as ReplicatedService from "../replicated/ReplicatedService.ts"
-import { type Split, whyIdle } from "../replicated/wire/partitions.ts"
+import type { Split } from "../replicated/wire/ownership.ts"
 import { PartitionRefused, Partitions } from "./contract.ts"
+import { whyIdle } from "./names.ts"
 import { type Samples, State } from "./state.ts"
 
 type Call = ReplicatedService.Call

@@ -5,7 +5,7 @@
  */
 import { Schema } from "effect"
 import { Bucket, Partition } from "../model/Partition.ts"
-import { shown } from "../replicated/wire/partitions.ts"
+import { shown } from "../replicated/wire/ownership.ts"
 
 /** For each type of actor, some keys as JSON, with their buckets. They show if a deploy has changed a partition key. */
 export const Samples = Schema.Array(

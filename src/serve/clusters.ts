@@ -4,11 +4,11 @@
  * @module
  */
 import { Duration, Effect, RcMap, Result, type Scope } from "effect"
+import { make as makeClient } from "../connect/ReplicatedClient.ts"
 import type { Identity } from "../model/Identity.ts"
 import type { Partition } from "../model/Partition.ts"
 import { atClientPort } from "../replicated/client/Discovery.ts"
 import type { CallError } from "../replicated/client/errors.ts"
-import { make as makeClient } from "../replicated/client/ReplicatedClient.ts"
 import * as Requests from "../replicated/client/transactions/requests.ts"
 import type { ReplicatedClientService } from "../replicated/mod.ts"
 import type { Clusters, Unreachable } from "../replicated/replica/transactions/CommitCoordinator.ts"

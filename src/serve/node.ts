@@ -4,6 +4,7 @@
  * @module
  */
 import { Context, Effect, Layer, Option, Scope } from "effect"
+import { makeRouted } from "../connect/ReplicatedClient.ts"
 import { lazy } from "../internal/lazy.ts"
 import { Timers } from "../internal/time/Timers.ts"
 import type { Network } from "../network/Network.ts"
@@ -11,7 +12,6 @@ import type { LogProtocol } from "../protocols/log/LogProtocol.ts"
 import { ReplicatedLog } from "../protocols/ReplicatedLog.ts"
 import { Views } from "../protocols/Views.ts"
 import { atClientPort } from "../replicated/client/Discovery.ts"
-import { makeRouted } from "../replicated/client/ReplicatedClient.ts"
 import * as Transport from "../replicated/client/Transport.ts"
 import * as Catalogs from "../replicated/machine/service/catalog.ts"
 import { Replica, ReplicatedClient } from "../replicated/mod.ts"

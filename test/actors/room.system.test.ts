@@ -7,7 +7,7 @@ import { busyFor, Simulation, TestActor, TestCluster } from "@synod/synod/testin
 import * as Admin from "../../src/actors/admin.ts"
 import { contractOf } from "../../src/actors/contract.ts"
 import { evenStart } from "../../src/model/Partition.ts"
-import { each } from "../../src/replicated/client/partitions/each.ts"
+import { each } from "../../src/partitions/client/each.ts"
 import { Knobs } from "../../src/testing/simulation/Knobs.ts"
 
 const outboxWeight = 100_000

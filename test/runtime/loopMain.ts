@@ -1,8 +1,8 @@
 /** Runs loops that suspend in each round. Prints how much the heap grows per round, and what `AsyncLocalStorage` holds. */
 import { AsyncLocalStorage } from "node:async_hooks"
 import { Deferred, Effect, Fiber, Layer, Stream } from "effect"
+import { ReplicatedClient } from "../../src/connect/ReplicatedClient.ts"
 import { inFlatMemory } from "../../src/mod.ts"
-import { ReplicatedClient } from "../../src/replicated/client/ReplicatedClient.ts"
 import type { ReplicaService } from "../../src/replicated/wire/Connection.ts"
 import { Answered, Changed, Watching } from "../../src/replicated/wire/messages.ts"
 import { Server, ServerDisk, ServerNetwork } from "../../src/serve/mod.ts"

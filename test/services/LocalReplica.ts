@@ -1,7 +1,8 @@
 /** A single machine behind typed clients, without a log. It shows what a service does, apart from replication. */
 import { Clock, Effect } from "effect"
+import { ReplicatedClient } from "../../src/connect/ReplicatedClient.ts"
 import { Timers } from "../../src/internal/time/Timers.ts"
-import { type Options as ClientOptions, ReplicatedClient } from "../../src/replicated/client/ReplicatedClient.ts"
+import type { Options as ClientOptions } from "../../src/replicated/client/ReplicatedClient.ts"
 import type { Batch, Entry } from "../../src/replicated/machine/Batch.ts"
 import { CommandMachine } from "../../src/replicated/machine/commands/CommandMachine.ts"
 import { inCharge, restoring } from "../../src/replicated/machine/engines.ts"

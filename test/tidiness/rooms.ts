@@ -10,7 +10,15 @@ const contracts = ["role", "model", "network", "storage", "runtime", "internal/t
 const protocols = ["protocols", "detector role", "protocol interfaces", "protocol layers", ...contracts]
 
 const wings = ["wire", "machine", "replica", "client", "server"].map((wing) => `replicated/${wing}`)
-const services = ["services", "partitions", "replicated", ...wings]
+const services = [
+  "services",
+  "partitions",
+  "partitions/client",
+  "connect",
+  "replicated entries",
+  "replicated",
+  ...wings,
+]
 
 const tools = (...names: ReadonlyArray<string>) => names.map((name) => `testing/${name}`)
 
@@ -81,6 +89,8 @@ export const rooms: ReadonlyArray<Room> = [
   room("protocols", ["detector role", "role", "model", "encodings"], { pure: true }),
   // Of these rooms, only the public entries: see variants.ts.
   room("variants", ["protocol layers", "role", "model"], { pure: true }),
+  // These entries also export the Layers of clients, so they reach up for them. No file of the core imports them.
+  room("replicated entries", ["connect", "replicated", ...wings], { files: /^src\/replicated\/(client\/)?mod\.ts$/ }),
   room("replicated/wire", ["runtime", "role", "model", "modules of Node"]),
   room("replicated/machine", [
     "replicated/wire",
@@ -111,7 +121,12 @@ export const rooms: ReadonlyArray<Room> = [
   room("client", ["tokens", "replicated/wire", "model"]),
   room("react", ["client", "client/optimistic"]),
   room("atom", ["client/optimistic", "replicated/client", "model"]),
-  room("partitions", ["replicated", ...wings, ...protocols, "encodings", "closures"]),
+  // A page bundles these two, so they import nothing of a replica or a server.
+  room("partitions/client", ["replicated/client", "replicated/machine", "replicated/wire", "model", "internal/time"], {
+    files: /^src\/partitions\/(client\/|names\.ts$)/,
+  }),
+  room("connect", ["partitions/client", "replicated/client", "replicated/wire", "model", "modules of Node"]),
+  room("partitions", ["partitions/client", "replicated", ...wings, ...protocols, "encodings", "closures"]),
   room("services", [...services, ...protocols, "encodings"]),
   room("actors", [
     "effect",

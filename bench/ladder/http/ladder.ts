@@ -5,7 +5,7 @@
  */
 import { Effect } from "effect"
 import { start } from "../../../src/internal/Process.ts"
-import * as WebSocketClient from "../../../src/replicated/client/WebSocketClient.ts"
+import * as WebSocketClient from "../../../src/connect/WebSocketClient.ts"
 import { at } from "../../../src/testing/compare/at.ts"
 import { Ready } from "../../live/Load.ts"
 import { startLoader } from "../../live/LoadedCluster.ts"

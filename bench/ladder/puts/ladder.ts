@@ -5,7 +5,7 @@
  */
 import { Effect, Schema } from "effect"
 import { start } from "../../../src/internal/Process.ts"
-import * as WebSocketClient from "../../../src/replicated/client/WebSocketClient.ts"
+import * as WebSocketClient from "../../../src/connect/WebSocketClient.ts"
 import { at } from "../../../src/testing/compare/at.ts"
 import { membersOf } from "../../../src/testing/compare/cluster.ts"
 import { temporaryDirectory } from "../../harness/temporaryDirectory.ts"

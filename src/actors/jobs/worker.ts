@@ -6,7 +6,7 @@
 import { Effect, FiberMap, type Scope } from "effect"
 import { once } from "../../internal/memoize.ts"
 import type { Partition } from "../../model/Partition.ts"
-import { directory } from "../../replicated/client/partitions/each.ts"
+import { directory } from "../../partitions/client/each.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import * as Exact from "../../replicated/machine/service/Exact.ts"
 import * as SchemaCodec from "../../runtime/SchemaCodec.ts"

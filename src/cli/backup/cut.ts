@@ -6,7 +6,7 @@
 import { Array as Arr, Effect, Latch, Schedule } from "effect"
 import { Entropy } from "../../model/Entropy.ts"
 import type { Partition } from "../../model/Partition.ts"
-import { each } from "../../replicated/client/partitions/each.ts"
+import { each } from "../../partitions/client/each.ts"
 import { Partitions } from "../../partitions/contract.ts"
 import { abortSlowTransactions } from "../../partitions/operator/transactions.ts"
 import { type DownloadOptions, NoBackup, type Source, sourcesOf } from "../backup.ts"

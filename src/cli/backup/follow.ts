@@ -5,7 +5,7 @@
  */
 import { Duration, Effect, type FileSystem, type Stdio } from "effect"
 import { type Directory, type Partition, type Range, rangeAt } from "../../model/Partition.ts"
-import { reportOf } from "../../replicated/client/partitions/each.ts"
+import { reportOf } from "../../partitions/client/each.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import { logPath, Noted, Page } from "../../serve/backup/pages.ts"
 import { answerOf, copyFromAny, type DownloadOptions, type Source, sourcesOf } from "../backup.ts"

@@ -7,7 +7,7 @@ import { Effect, Iterable, type Schema } from "effect"
 import { counted } from "../../internal/counted.ts"
 import { escape } from "../../internal/escape.ts"
 import { partAt } from "../../model/storable/Storable.ts"
-import * as Rows from "../../replicated/client/Rows.ts"
+import * as Rows from "../../partitions/client/Rows.ts"
 import { printError } from "../output.ts"
 import type { Entry } from "./Fault.ts"
 

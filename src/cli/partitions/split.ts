@@ -6,7 +6,7 @@
 import { Context, Effect, Layer, Option, Schedule } from "effect"
 import { evenStart, rangeAt } from "../../model/Partition.ts"
 import { Unavailable } from "../../replicated/client/errors.ts"
-import { each } from "../../replicated/client/partitions/each.ts"
+import { each } from "../../partitions/client/each.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import type { ReplicatedClientService as Client } from "../../replicated/client/ReplicatedClientService.ts"
 import { PartitionRefused, Partitions } from "../../partitions/contract.ts"

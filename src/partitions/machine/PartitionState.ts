@@ -12,13 +12,13 @@ import type { Asked, Effects, Installed, Machine, Misfit, Ownership } from "../.
 import type { Placement } from "../../replicated/machine/service/Placement.ts"
 import type { ServiceInstance } from "../../replicated/machine/ServiceInstance.ts"
 import type { Work } from "../../replicated/machine/snapshot/Work.ts"
-import * as Wire from "../../replicated/wire/partitions.ts"
 import type { Obstacle } from "../../replicated/machine/Obstacle.ts"
 import type { Compiled, Procedure } from "../../replicated/machine/service/Procedure.ts"
 import type { OwnPartition } from "../../replicated/machine/service/Service.ts"
 import type { Status } from "../../replicated/wire/Status.ts"
 import { Partitions } from "../contract.ts"
 import { acceptLetters, Sender } from "../letters.ts"
+import { whyIdle } from "../names.ts"
 import type { Samples, State } from "../state.ts"
 import { checkPlacement } from "./checkPlacement.ts"
 import { effectsOf } from "./effects.ts"
@@ -140,7 +140,7 @@ export class PartitionState implements Ownership {
   warningsOf(machine: Installed): ReadonlyArray<string> {
     const { own, state: { samples } } = this
     if (own === undefined) return []
-    if (own.mode === "replaced") return [`this partition ${Wire.whyIdle.replaced}`]
+    if (own.mode === "replaced") return [`this partition ${whyIdle.replaced}`]
     return Array.from(machine.services.values()).flatMap(({ service }) => {
       if (mayReplace(service, samples, machine, machine.records)) return [unconfirmed(service)]
       const why = this.whyUnplaced(service)
@@ -185,9 +185,9 @@ export class PartitionState implements Ownership {
     { isLocal = false, payload, procedure }: Asked,
   ): Obstacle | undefined {
     const { mode, number } = own
-    if (mode === "spare") return pause(`partition ${number} ${Wire.whyIdle.spare}`)
+    if (mode === "spare") return pause(`partition ${number} ${whyIdle.spare}`)
     if (mode !== "serving") {
-      return { why: `partition ${number} ${Wire.whyIdle[mode]}`, isLasting: true, awaitsOperator: mode === "restored" }
+      return { why: `partition ${number} ${whyIdle[mode]}`, isLasting: true, awaitsOperator: mode === "restored" }
     }
     const misfit = this.misfitOf(service) ?? this.unchecked
     if (misfit !== undefined) return misfit

@@ -7,10 +7,10 @@ import { Array as Arr, Effect, Result, Schedule } from "effect"
 import { type Partition, rangeAt } from "../../model/Partition.ts"
 import type { Contact, View } from "../../model/View.ts"
 import { Unavailable } from "../../replicated/client/errors.ts"
-import * as Each from "../../replicated/client/partitions/each.ts"
+import * as Each from "../client/each.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import type { ReplicatedClientService as Client } from "../../replicated/client/ReplicatedClientService.ts"
-import type { Report } from "../../replicated/wire/partitions.ts"
+import type { Report } from "../../replicated/wire/ownership.ts"
 import { noPartitions, PartitionRefused, Partitions } from "../contract.ts"
 
 export const contactsOf = ({ members }: View): ReadonlyArray<Contact> =>

@@ -6,8 +6,9 @@
 import { Array as Arr, Effect, Schema } from "effect"
 import { type Partition, Range, rangeAt } from "../../model/Partition.ts"
 import type { NodeStatus, ReplicatedClientService as Client } from "../../replicated/client/ReplicatedClientService.ts"
-import { Split, whyIdle } from "../../replicated/wire/partitions.ts"
+import { Split } from "../../replicated/wire/ownership.ts"
 import { type Status, Traffic } from "../../replicated/wire/Status.ts"
+import { whyIdle } from "../names.ts"
 
 /** A partition in short. Its figures are absent if none of its nodes answers. */
 export const Summary = Schema.Struct({

@@ -7,7 +7,7 @@ import { Schema } from "effect"
 import { Shortage } from "../../model/Reconfiguration.ts"
 import { codeOfRefusal } from "../wire/codes.ts"
 import { RefusalCode, RejectionCode, type Unavailable as Refusal } from "../wire/messages.ts"
-import { Moved } from "../wire/partitions.ts"
+import { Moved } from "../wire/ownership.ts"
 import { Position } from "../wire/watches.ts"
 
 /** A problem begins with the address of its node. That is no URL if the node runs in this process, as in a test. */

@@ -9,6 +9,6 @@
  * ```
  * @module
  */
-export { layer, transports } from "./WebSocketClient.ts"
+export { layer, transports } from "../../connect/WebSocketClient.ts"
 export { InvalidUrls, type Options, type Tls } from "./webSocketOptions.ts"
 export { path } from "../wire/frames.ts"

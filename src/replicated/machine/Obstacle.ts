@@ -5,7 +5,7 @@
  * @module
  */
 import type { RefusalCode, Unavailable } from "../wire/messages.ts"
-import type { Moved } from "../wire/partitions.ts"
+import type { Moved } from "../wire/ownership.ts"
 
 /** Why a node cannot run a handler. If that is not lasting, it ends without another version of the service. */
 export interface Obstacle {

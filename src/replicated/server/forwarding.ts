@@ -17,7 +17,6 @@ import type { Timers } from "../../internal/time/Timers.ts"
 import * as Port from "../../network/websocket/port.ts"
 import { isPlain, secured } from "../../network/websocket/tls.ts"
 import { clusterHeader, type HeaderFields } from "../wire/http.ts"
-import { forwardedInWords } from "../wire/partitions.ts"
 import { nodeIn, withoutNode, withoutQuery } from "../wire/urls.ts"
 import { forwardTimeoutMs, maxForwardedProbes } from "./limits.ts"
 import type { Settings } from "./settings.ts"
@@ -97,6 +96,7 @@ const send = (incoming: http.IncomingMessage, settings: Settings, more: HeaderFi
     return () => {}
   }
   const cluster = peers.clusterOf?.(node)
+  const named = peers.inWords?.(node) ?? `node "${node}"`
   const headers = {
     ...Object.fromEntries(Object.entries(headersOf(incoming)).filter(isPassedOn)),
     ...more,
@@ -115,7 +115,7 @@ const send = (incoming: http.IncomingMessage, settings: Settings, more: HeaderFi
       if (isOver) return
       if (isSecure && tls?.optional === true && isPlain(failure)) request = start(false)
       // The failure has the node's address, which guests must not learn.
-      else on.failed(502, `node "${self}" cannot reach the port for clients of ${forwardedInWords(node)}`)
+      else on.failed(502, `node "${self}" cannot reach the port for clients of ${named}`)
     }).end()
   }
   let request = start(tls !== undefined)

@@ -69,6 +69,8 @@ export interface Peers {
   readonly addressOf: (node: string) => string | undefined
   /** The id of a node's cluster, if that is another partition. */
   readonly clusterOf?: (node: string) => string | undefined
+  /** A node as errors name it. Default: `node "NAME"`. */
+  readonly inWords?: (node: string) => string
   /** Known to all nodes, and to no client. Without it, a forwarded client has the address of the node that forwards. */
   readonly secret?: Redacted.Redacted<string>
   /** The authorities that sign their certificates, as PEM text. Default: those that the machine trusts. */
@@ -129,7 +131,7 @@ const forms: Forms<Options> = {
   names: "array",
   origins: "array",
   trustedProxies: "array",
-  peers: { addressOf: "function", clusterOf: "function", secret: "object", authority: "string" },
+  peers: { addressOf: "function", clusterOf: "function", inWords: "function", secret: "object", authority: "string" },
   nodePaths: "array",
   tls: { certificate: "string", key: "any", authority: "string", optional: "boolean" },
   routes: "function",

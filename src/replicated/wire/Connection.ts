@@ -6,7 +6,7 @@
 import type { Effect } from "effect"
 import type { Identity } from "../../model/Identity.ts"
 import type { Request, Response } from "./messages.ts"
-import type { Mode } from "./partitions.ts"
+import type { Mode } from "./ownership.ts"
 
 /** A client's connection to a replica. */
 export interface Connection {

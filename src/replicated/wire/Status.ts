@@ -10,7 +10,7 @@ import { NodeId } from "../../model/NodeId.ts"
 import { Mark } from "../../model/Starts.ts"
 import { View } from "../../model/View.ts"
 import * as Message from "../../role/Message.ts"
-import { Report } from "./partitions.ts"
+import { Report } from "./ownership.ts"
 
 const ServiceVersion = Schema.Struct({
   name: Schema.String,

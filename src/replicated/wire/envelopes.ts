@@ -43,9 +43,6 @@ const addresses: Record<Control["_tag"], Address> = {
 
 const tagsByService = Map.groupBy(Record.keys(addresses), (tag) => addresses[tag].service)
 
-/** Asks for a partition's `Report`. The `Owner` of a cluster answers it like any query, and so takes this name. */
-export const reportEnvelope: Envelope = { service: "~partitions", procedure: "Report", payload: null }
-
 /** The names that a service cannot have. */
 export const reservedNames: ReadonlyArray<string> = [feed, transactions]
 

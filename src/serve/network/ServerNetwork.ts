@@ -12,11 +12,11 @@ import type { NodeId } from "../../model/NodeId.ts"
 import { check, type Options, WebSocketNetwork } from "../../network/websocket/mod.ts"
 import { scheduler } from "../../network/websocket/Pacer.ts"
 import * as Port from "../../network/websocket/port.ts"
+import { forwardedInWords, forwardingName } from "../../partitions/names.ts"
 import { ReplicatedLog } from "../../protocols/ReplicatedLog.ts"
 import type { Transport } from "../../replicated/client/Transport.ts"
 import { Replica, ReplicatedClient } from "../../replicated/mod.ts"
 import * as Server from "../../replicated/server/mod.ts"
-import { forwardingName } from "../../replicated/wire/partitions.ts"
 import { directRoutes } from "../../services/http/direct.ts"
 import * as Http from "../../services/http/mod.ts"
 import { CurrentSurvey } from "../../services/http/status.ts"
@@ -184,7 +184,8 @@ const forwardingOf = Effect.fnUntraced(function* (settings: Settings, book: Addr
     return member && `${member.host}:${member.clientPort}`
   }
   const trusted = Option.getOrUndefined(yield* Certificates.trusted(settings))
-  return { peers: { addressOf, clusterOf: (node: string) => partitionOf(node)?.id, ...shared, ...trusted } }
+  const clusterOf = (node: string) => partitionOf(node)?.id
+  return { peers: { addressOf, clusterOf, inWords: forwardedInWords, ...shared, ...trusted } }
 })
 
 const makeRoutes = Effect.fnUntraced(function* ({ node, token }: Settings, reach: Reach) {
@@ -241,8 +242,8 @@ const clientPortOf = (settings: Settings) =>
 // How a node reaches the ports for clients of others.
 
 /** It imports ws, which must not load before a node starts (`network/websocket/WebSocketPort.ts`). */
-const WebSocketClient = lazy<typeof import("../../replicated/client/WebSocketClient.ts")>(() =>
-  import("../../replicated/client/WebSocketClient.ts" satisfies string)
+const WebSocketClient = lazy<typeof import("../../connect/WebSocketClient.ts")>(() =>
+  import("../../connect/WebSocketClient.ts" satisfies string)
 )
 
 const KeyFiles = lazy<typeof import("../byzantine/keys.ts")>(() => import("../byzantine/keys.ts" satisfies string))

@@ -5,6 +5,7 @@
  * @module
  */
 import { Effect, Equal, Fiber, Layer, Random, Schema, type Scope } from "effect"
+import { ReplicatedClient } from "../../connect/ReplicatedClient.ts"
 import { checkOptions } from "../../internal/options.ts"
 import { Timers } from "../../internal/time/Timers.ts"
 import { NodeId } from "../../model/NodeId.ts"
@@ -17,7 +18,6 @@ import * as PrimaryBackup from "../../protocols/primary-backup/mod.ts"
 import { ViewSource } from "../../protocols/primary-backup/mod.ts"
 import * as View from "../../protocols/primary-backup/View.ts"
 import type { ReplicatedLog } from "../../protocols/ReplicatedLog.ts"
-import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import { Replica } from "../../replicated/replica/Replica.ts"
 import { ViewService } from "../../services/view/mod.ts"
 import type { Storage } from "../../storage/Storage.ts"

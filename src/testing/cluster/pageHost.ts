@@ -12,10 +12,10 @@ import type { Identity } from "../../model/Identity.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import { type Directory, merge } from "../../model/Partition.ts"
 import type * as View from "../../model/View.ts"
+import { forwardingName } from "../../partitions/names.ts"
 import type { TransportTo } from "../../replicated/client/Discovery.ts"
 import type { Listener, Transport } from "../../replicated/client/Transport.ts"
 import { AskStatus, type Request, type Response } from "../../replicated/wire/messages.ts"
-import { forwardingName } from "../../replicated/wire/partitions.ts"
 
 /** The nodes behind an address, and the way to those that they know of. */
 export interface Front {

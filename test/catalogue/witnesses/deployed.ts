@@ -1,8 +1,8 @@
 /** What all witnesses on deployed nodes share. */
 import { Effect, Option } from "effect"
+import { make, ReplicatedClient } from "../../../src/connect/ReplicatedClient.ts"
 import type { NodeId } from "../../../src/model/NodeId.ts"
 import { ReplicatedLog } from "../../../src/protocols/ReplicatedLog.ts"
-import { make, ReplicatedClient } from "../../../src/replicated/client/ReplicatedClient.ts"
 import type { DeploymentConfig } from "../../../src/testing/campaign/node/config.ts"
 import type { Deployment } from "../../../src/testing/campaign/node/Deployment.ts"
 import { clientPortOf } from "../../../src/testing/cluster/Site.ts"

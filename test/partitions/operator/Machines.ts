@@ -1,8 +1,8 @@
 /** The simulated clusters of a day, their addresses, and the version that each node runs. */
 import { Context, Effect, Random, type Scope } from "effect"
+import { make } from "../../../src/connect/ReplicatedClient.ts"
 import type { NodeId } from "../../../src/model/NodeId.ts"
 import { atClientPort } from "../../../src/replicated/client/Discovery.ts"
-import { make } from "../../../src/replicated/client/ReplicatedClient.ts"
 import type { ReplicatedClientService as Client } from "../../../src/replicated/client/ReplicatedClientService.ts"
 import type { Transport } from "../../../src/replicated/client/Transport.ts"
 import { calm } from "../../../src/testing/campaign/chance.ts"

@@ -43,7 +43,7 @@ export const slips: Readonly<Record<string, ReadonlyArray<Edit>>> = {
     to: "false",
   }],
   "old clients keep looking for a partition that a restore has removed": [{
-    file: "src/replicated/client/partitions/Router.ts",
+    file: "src/partitions/client/Router.ts",
     from: "isOut ? Stream.fromEffect(search) : Stream.empty",
     to: "Stream.empty",
   }],

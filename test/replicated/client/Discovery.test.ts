@@ -5,7 +5,7 @@ import { TestClock } from "effect/testing"
 import type { Identity } from "../../../src/model/Identity.ts"
 import { NodeId } from "../../../src/model/NodeId.ts"
 import * as View from "../../../src/model/View.ts"
-import * as ReplicatedClient from "../../../src/replicated/client/ReplicatedClient.ts"
+import * as ReplicatedClient from "../../../src/connect/ReplicatedClient.ts"
 import type { Transport } from "../../../src/replicated/client/Transport.ts"
 import type { Status } from "../../../src/replicated/wire/messages.ts"
 

@@ -1,8 +1,8 @@
 /** What a client does with more calls at once than replicas accept. */
 import { expect, it } from "@effect/vitest"
 import { Clock, Effect, Exit, Fiber, Scope } from "effect"
+import { make, ReplicatedClient } from "../../../src/connect/ReplicatedClient.ts"
 import { NodeId } from "../../../src/model/NodeId.ts"
-import { make, ReplicatedClient } from "../../../src/replicated/client/ReplicatedClient.ts"
 import { Counter } from "./counter.ts"
 import { delayMs } from "./FakeCluster.ts"
 import { withCluster } from "./fixture.ts"

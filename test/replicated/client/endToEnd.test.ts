@@ -1,7 +1,7 @@
 /** Tests clients, replicas and Multi-Paxos together. */
 import { expect, it } from "@effect/vitest"
 import { Effect, Fiber, Random, Stream } from "effect"
-import * as ReplicatedClient from "../../../src/replicated/client/ReplicatedClient.ts"
+import * as ReplicatedClient from "../../../src/connect/ReplicatedClient.ts"
 import { simulate } from "../../support/simulate.ts"
 import { Counter } from "./counter.ts"
 import * as RealCluster from "./realCluster.ts"

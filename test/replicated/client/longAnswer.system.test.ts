@@ -4,8 +4,8 @@ import { Effect, Option } from "effect"
 import { Buffer } from "node:buffer"
 import type { AddressInfo } from "node:net"
 import { WebSocketServer } from "ws"
-import * as ReplicatedClient from "../../../src/replicated/client/ReplicatedClient.ts"
-import * as WebSocketClient from "../../../src/replicated/client/WebSocketClient.ts"
+import * as ReplicatedClient from "../../../src/connect/ReplicatedClient.ts"
+import * as WebSocketClient from "../../../src/connect/WebSocketClient.ts"
 import type { Request, Response } from "../../../src/replicated/wire/messages.ts"
 
 /** The bytes of a text frame, in three parts. */

@@ -1,9 +1,9 @@
 /** A client whose only address is that of a balancer. */
 import { expect, it } from "@effect/vitest"
 import { Effect, Random } from "effect"
+import { ReplicatedClient } from "../../../src/connect/ReplicatedClient.ts"
 import { NodeId } from "../../../src/model/NodeId.ts"
 import * as View from "../../../src/model/View.ts"
-import { ReplicatedClient } from "../../../src/replicated/client/ReplicatedClient.ts"
 import { cut, refusalOf, warningOfCuts } from "../../../src/replicated/client/SocketProtocol.ts"
 import type { Transport } from "../../../src/replicated/client/Transport.ts"
 import { routeAt } from "../../../src/replicated/wire/urls.ts"

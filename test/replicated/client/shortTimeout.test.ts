@@ -1,7 +1,7 @@
 /** A client that gives up sooner than a node does. */
 import { expect, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { ReplicatedClient } from "../../../src/replicated/client/ReplicatedClient.ts"
+import { ReplicatedClient } from "../../../src/connect/ReplicatedClient.ts"
 import { simulate } from "../../support/simulate.ts"
 import { Counter } from "./counter.ts"
 import * as RealCluster from "./realCluster.ts"

@@ -2,7 +2,7 @@
 import { expect, it } from "@effect/vitest"
 import { Effect, Fiber, Schema, Stream } from "effect"
 import * as RpcGroup from "effect/rpc/RpcGroup"
-import { ReplicatedClient } from "../../../src/replicated/client/ReplicatedClient.ts"
+import { ReplicatedClient } from "../../../src/connect/ReplicatedClient.ts"
 import type { WatchOptions } from "../../../src/replicated/client/TypedClient.ts"
 import * as ReplicatedService from "../../../src/replicated/ReplicatedService.ts"
 import type { ReplicaService } from "../../../src/replicated/wire/Connection.ts"

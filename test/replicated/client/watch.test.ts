@@ -1,7 +1,7 @@
 import { expect, it } from "@effect/vitest"
 import { Effect, Exit, Fiber, Option, Scope, Stream } from "effect"
+import { make, ReplicatedClient } from "../../../src/connect/ReplicatedClient.ts"
 import { ChangesCompacted } from "../../../src/replicated/client/errors.ts"
-import { make, ReplicatedClient } from "../../../src/replicated/client/ReplicatedClient.ts"
 import { simulate } from "../../support/simulate.ts"
 import { Counter } from "./counter.ts"
 import { FakeCluster } from "./FakeCluster.ts"

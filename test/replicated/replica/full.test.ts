@@ -1,7 +1,7 @@
 import { describe, expect } from "@effect/vitest"
 import { Effect, Layer } from "effect"
+import { ReplicatedClient } from "../../../src/connect/ReplicatedClient.ts"
 import type { ReplicatedLogService } from "../../../src/protocols/ReplicatedLog.ts"
-import { ReplicatedClient } from "../../../src/replicated/client/ReplicatedClient.ts"
 import * as ClusterVersion from "../../../src/replicated/machine/log/ClusterVersion.ts"
 import type { Options } from "../../../src/replicated/replica/options.ts"
 import { KeyValue } from "../../../src/services/keyvalue/mod.ts"

@@ -8,7 +8,7 @@ export const slip: Slip = {
   mistake: "A client routes a call again when its partition stays silent, in case the actor has moved.",
   hint: { service: "partitions" },
   edits: [{
-    file: "src/replicated/client/partitions/Router.ts",
+    file: "src/partitions/client/Router.ts",
     from: 'if (error._tag !== "Unavailable") return false',
     to: 'if (error._tag !== "Unavailable") return error._tag === "OutcomeUnknown" && this.directory.length > 1',
   }],

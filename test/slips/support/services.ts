@@ -1,7 +1,7 @@
 /** Runs the script of a witness on three deployed nodes in virtual time, with clients whose connections it controls. */
 import { Context, Effect, References, type Scope } from "effect"
+import { make as makeClient, ReplicatedClient } from "../../../src/connect/ReplicatedClient.ts"
 import { NodeId } from "../../../src/model/NodeId.ts"
-import { make as makeClient, ReplicatedClient } from "../../../src/replicated/client/ReplicatedClient.ts"
 import type { Server } from "../../../src/serve/mod.ts"
 import * as Site from "../../../src/testing/cluster/Site.ts"
 import { startFreeRun } from "../../../src/testing/simulation/Run.ts"

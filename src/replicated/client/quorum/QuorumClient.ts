@@ -11,7 +11,8 @@ import type { NodeId } from "../../../model/NodeId.ts"
 import { maxDepth } from "../../wire/limits.ts"
 import * as Signatories from "../../wire/Signatories.ts"
 import { balanced } from "../indirect.ts"
-import * as ReplicatedClient from "../ReplicatedClient.ts"
+import { make as makeClient } from "../make.ts"
+import { type Options as ClientOptions, ReplicatedClient } from "../ReplicatedClient.ts"
 import type { ReplicatedClientService } from "../ReplicatedClientService.ts"
 import type { Transport } from "../Transport.ts"
 import { InvalidUrls, type Options } from "../webSocketOptions.ts"
@@ -46,7 +47,7 @@ export const make: (
   transports: ReadonlyArray<Transport>,
   signatories: Signatories.Signatories,
   keys: ClientKeys.ClientKeys,
-  options?: Omit<ReplicatedClient.Options, "transportTo">,
+  options?: Omit<ClientOptions, "transportTo">,
 ) => Effect.Effect<ReplicatedClientService, never, Scope.Scope> = Effect.fnUntraced(
   function* (transports, signatories, keys, options = {}) {
     const { after } = yield* Timers
@@ -59,10 +60,10 @@ export const make: (
     const dependencies = { signatories, keys, wanted: options.cluster, after, fork, outvoted }
     const [guard, others] = [new KeyGuard(dependencies), Struct.omit(options, ["cluster"])]
     const trusting = (some: ReadonlyArray<Transport>) =>
-      ReplicatedClient.make(some.map((transport) => guard.guarded(transport)), others)
+      makeClient(some.map((transport) => guard.guarded(transport)), others)
     const [front] = transports.length === 1 ? transports.map((only) => balanced(only, true, after)) : []
     const toEach = front?.forwardedTo === undefined ? transports : signatories.nodes.map(front.forwardedTo)
-    const all = yield* ReplicatedClient.make([Quorum.make(toEach, dependencies)], others)
+    const all = yield* makeClient([Quorum.make(toEach, dependencies)], others)
     const each = yield* trusting(toEach)
     const one = front === undefined ? each : yield* trusting([front])
     return {
@@ -70,8 +71,6 @@ export const make: (
       call: sortingKeys(all),
       query: (procedure, consistency) => (consistency === "stale" ? one : all).query(procedure, consistency),
       status: guard.marked(each.status),
-      // Such a cluster has none, and the client of one would lack the overrides above.
-      partitions: undefined,
     }
   },
 )
@@ -86,9 +85,9 @@ const noKeys = '"keys" is undefined: give the text of the cluster\'s keys.json. 
 export const layer = (
   transports: ReadonlyArray<Transport>,
   { keys: given, signingKey, ...options }: Options,
-): Layer.Layer<ReplicatedClient.ReplicatedClient, InvalidUrls> =>
+): Layer.Layer<ReplicatedClient, InvalidUrls> =>
   Layer.effect(
-    ReplicatedClient.ReplicatedClient,
+    ReplicatedClient,
     Effect.gen(function* () {
       if (given === undefined) return yield* new InvalidUrls({ problem: noKeys })
       if (ArrayBuffer.isView(given) || (typeof given === "string" && given.endsWith(".json"))) {

@@ -7,11 +7,11 @@
 import { Array as Arr, Effect, Result, Schema, Struct } from "effect"
 import type * as Rpc from "effect/rpc/Rpc"
 import { Cursor } from "../../../model/Table.ts"
-import { directory } from "../../../replicated/client/partitions/each.ts"
+import { directory } from "../../../partitions/client/each.ts"
+import { serviceName as partitions } from "../../../partitions/names.ts"
 import { ReplicatedClient } from "../../../replicated/client/ReplicatedClient.ts"
 import type { CallOptions, TypedClient } from "../../../replicated/client/TypedClient.ts"
 import * as ReplicatedService from "../../../replicated/ReplicatedService.ts"
-import { reportEnvelope } from "../../../replicated/wire/envelopes.ts"
 import type { Procedures } from "./admin.ts"
 import * as OfActors from "./ofActors.ts"
 import type { Job, Named, Tally } from "./operators.ts"
@@ -62,7 +62,7 @@ const actorsFor = Effect.fnUntraced(function* (queue: string | undefined) {
   if (queue !== undefined && !OfActors.mayBeOfActors(queue)) return []
   const nodes = Arr.getSuccesses((yield* (yield* ReplicatedClient).status).map(({ status }) => status))
   const names = new Set(nodes.flatMap(({ services = [] }) => services.map(({ name }) => name)))
-  names.delete(reportEnvelope.service)
+  names.delete(partitions)
   const all = yield* Effect.forEach([...names].sort(), actorNamed)
   const actors = yield* Effect.filter(all, answers, { concurrency: 16 })
   if (actors.length === 0 && (yield* reachesOlderVersion)) yield* Effect.logWarning(duringUpgrade)

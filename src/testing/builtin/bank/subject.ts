@@ -4,9 +4,9 @@
  * @module
  */
 import { Clock, Effect, Fiber, FiberSet, Random, type Scope } from "effect"
+import { make } from "../../../connect/ReplicatedClient.ts"
 import { checkOptions } from "../../../internal/options.ts"
 import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
-import { make } from "../../../replicated/client/ReplicatedClient.ts"
 import type { ReplicatedClientService } from "../../../replicated/client/ReplicatedClientService.ts"
 import type { Transport } from "../../../replicated/client/Transport.ts"
 import type { Answer, Batch, Call } from "../../../replicated/machine/Batch.ts"

@@ -4,11 +4,11 @@
  * @module
  */
 import { Clock, Context, Effect, Fiber, FiberSet, Random } from "effect"
+import { make, ReplicatedClient } from "../../../connect/ReplicatedClient.ts"
 import { NodeId } from "../../../model/NodeId.ts"
 import { Link } from "../../../network/mod.ts"
 import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
 import { atClientPort } from "../../../replicated/client/Discovery.ts"
-import { make, ReplicatedClient } from "../../../replicated/client/ReplicatedClient.ts"
 import { Machine } from "../../../replicated/replica/core.ts"
 import { builtIn } from "../../../serve/protocols.ts"
 import { IsSmallDay, pick } from "../../campaign/chance.ts"

@@ -19,7 +19,7 @@ import {
 import { Rpc, RpcClient, RpcGroup, RpcMiddleware } from "effect/rpc"
 import * as Table from "../../../model/Table.ts"
 import type { CallError } from "../../../replicated/client/errors.ts"
-import * as Rows from "../../../replicated/client/Rows.ts"
+import * as Rows from "../../../partitions/client/Rows.ts"
 import * as Transaction from "../../../replicated/client/transactions/Transaction.ts"
 import { StateMachine } from "../../../replicated/machine/StateMachine.ts"
 import { ReplicatedClient, ReplicatedService } from "../../../replicated/mod.ts"

@@ -5,13 +5,13 @@
  * @module
  */
 import { Array, Deferred, Effect, Fiber, Option, Schedule, Stream } from "effect"
+import { ReplicatedClient } from "../../../connect/ReplicatedClient.ts"
 import { diskOf, type Membership } from "../../../model/Membership.ts"
 import type { NodeId } from "../../../model/NodeId.ts"
 import type { Change, ChangeRefused, Progress } from "../../../model/Reconfiguration.ts"
 import { Recorder } from "../../../model/Trace.ts"
 import type { CallError } from "../../../replicated/client/errors.ts"
 import * as Members from "../../../replicated/client/Members.ts"
-import { ReplicatedClient } from "../../../replicated/client/ReplicatedClient.ts"
 import type { Status } from "../../../replicated/wire/messages.ts"
 import { needsViewService } from "../../../serve/protocols.ts"
 import { addressOf, membershipOn } from "../../cluster/Site.ts"

@@ -4,6 +4,7 @@
  * @module
  */
 import { Deferred, Effect, Random } from "effect"
+import { make, ReplicatedClient } from "../../../connect/ReplicatedClient.ts"
 import { monotonicMs } from "../../../internal/time/monotonicMs.ts"
 import { Timers } from "../../../internal/time/Timers.ts"
 import type { Keys } from "../../../model/Keys.ts"
@@ -12,7 +13,6 @@ import { Recorder } from "../../../model/Trace.ts"
 import * as View from "../../../model/View.ts"
 import { atClientPort } from "../../../replicated/client/Discovery.ts"
 import { OutcomeUnknown, Unavailable } from "../../../replicated/client/errors.ts"
-import { make, ReplicatedClient } from "../../../replicated/client/ReplicatedClient.ts"
 import type { ReplicatedClientService } from "../../../replicated/client/ReplicatedClientService.ts"
 import type { Listener, Transport } from "../../../replicated/client/Transport.ts"
 import type { Request } from "../../../replicated/wire/messages.ts"

@@ -4,6 +4,7 @@
  * @module
  */
 import { Array, Clock, Deferred, Effect, Fiber, Random, type Schema, type Scope } from "effect"
+import { make, ReplicatedClient } from "../../../connect/ReplicatedClient.ts"
 import type { NodeId } from "../../../model/NodeId.ts"
 import {
   LeaderChanged,
@@ -11,7 +12,6 @@ import {
   ProposalTimeout,
   type ReplicatedLogService,
 } from "../../../protocols/ReplicatedLog.ts"
-import { make, ReplicatedClient } from "../../../replicated/client/ReplicatedClient.ts"
 import { toPart } from "../../../replicated/machine/log/Chain.ts"
 import { isFounded } from "../../cluster/Site.ts"
 import { Dice } from "../../faults/Dice.ts"

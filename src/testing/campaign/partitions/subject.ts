@@ -4,10 +4,10 @@
  * @module
  */
 import { Array as Arr, Clock, Context, Effect, Fiber, FiberSet, Latch, PubSub, Random, Schedule, Stream } from "effect"
+import { make, ReplicatedClient } from "../../../connect/ReplicatedClient.ts"
 import { NodeId } from "../../../model/NodeId.ts"
 import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
 import { atClientPort } from "../../../replicated/client/Discovery.ts"
-import { make, ReplicatedClient } from "../../../replicated/client/ReplicatedClient.ts"
 import { misplacementOf } from "../../../partitions/machine/fit.ts"
 import { placementOf } from "../../../replicated/machine/service/Placement.ts"
 import { Machine } from "../../../replicated/replica/core.ts"

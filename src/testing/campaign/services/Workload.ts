@@ -4,8 +4,8 @@
  * @module
  */
 import { Clock, Effect, Result, type Scope } from "effect"
+import { make, ReplicatedClient } from "../../../connect/ReplicatedClient.ts"
 import type { TransportTo } from "../../../replicated/client/Discovery.ts"
-import { make, ReplicatedClient } from "../../../replicated/client/ReplicatedClient.ts"
 import type { Transport } from "../../../replicated/client/Transport.ts"
 import type { Request } from "../../../replicated/wire/messages.ts"
 import { format, History, Linearizability, type Model, Recorder } from "../../checking/mod.ts"

@@ -4,18 +4,18 @@
  * @module
  */
 import { Effect, Schema } from "effect"
-import { reportEnvelope } from "../../wire/envelopes.ts"
-import * as Wire from "../../wire/partitions.ts"
-import type { Consistency } from "../calls.ts"
-import type { QueryError } from "../errors.ts"
-import type { ReplicatedClientService as Client } from "../ReplicatedClientService.ts"
+import * as Wire from "../../replicated/wire/ownership.ts"
+import type { Consistency } from "../../replicated/client/calls.ts"
+import type { QueryError } from "../../replicated/client/errors.ts"
+import type { ReplicatedClientService as Client } from "../../replicated/client/ReplicatedClientService.ts"
+import { serviceName } from "../names.ts"
 
 /** What the partition of a client says about itself; `undefined` if its cluster cannot have partitions. */
 export const reportOf = (
   client: Client,
   consistency: Consistency = "linearizable",
 ): Effect.Effect<Wire.Report | undefined, QueryError> =>
-  client.query(reportEnvelope, consistency).pipe(
+  client.query({ service: serviceName, procedure: "Report", payload: null }, consistency).pipe(
     Effect.map(({ exit }) => Schema.decodeUnknownSync(Wire.Report)(exit._tag === "Success" ? exit.value : exit)),
     Effect.catchIf((error) => error._tag === "Rejected" && error.code === "NoService", () => Effect.undefined),
   )

@@ -5,14 +5,14 @@
  * @module
  */
 import { Array as Arr, Deferred, Effect, Stream } from "effect"
-import { violated } from "../../../internal/invariant.ts"
-import type { Timers } from "../../../internal/time/Timers.ts"
-import type { Exit } from "../../wire/calls.ts"
-import type { Procedure } from "../calls.ts"
-import type { QueryError } from "../errors.ts"
-import { afterTurn } from "../live/turn.ts"
-import type { Follow } from "../live/View.ts"
-import type { ReplicatedClientService as Client } from "../ReplicatedClientService.ts"
+import { violated } from "../../internal/invariant.ts"
+import type { Timers } from "../../internal/time/Timers.ts"
+import type { Exit } from "../../replicated/wire/calls.ts"
+import type { Procedure } from "../../replicated/client/calls.ts"
+import type { QueryError } from "../../replicated/client/errors.ts"
+import { afterTurn } from "../../replicated/client/live/turn.ts"
+import type { Follow } from "../../replicated/client/live/View.ts"
+import type { ReplicatedClientService as Client } from "../../replicated/client/ReplicatedClientService.ts"
 import { maxHints, type Router } from "./Router.ts"
 
 type Answers = Stream.Stream<ReadonlyArray<Exit>, QueryError>

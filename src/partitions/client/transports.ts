@@ -5,12 +5,12 @@
  * @module
  */
 import { Array as Arr } from "effect"
-import type { Timers } from "../../../internal/time/Timers.ts"
-import type { Partition } from "../../../model/Partition.ts"
-import { forwardingName } from "../../wire/partitions.ts"
-import type { TransportTo } from "../Discovery.ts"
-import { race } from "../indirect.ts"
-import type { Listener, Transport } from "../Transport.ts"
+import type { Timers } from "../../internal/time/Timers.ts"
+import type { Partition } from "../../model/Partition.ts"
+import type { TransportTo } from "../../replicated/client/Discovery.ts"
+import { race } from "../../replicated/client/indirect.ts"
+import type { Listener, Transport } from "../../replicated/client/Transport.ts"
+import { forwardingName } from "../names.ts"
 
 /** One transport per member, or one for all if the members are unknown. */
 export const transportsTo = (

@@ -4,23 +4,24 @@
  * @module
  */
 import { Effect, Layer, Redacted } from "effect"
-import { hasBuiltins } from "../../internal/builtin.ts"
-import { violated } from "../../internal/invariant.ts"
-import { lazy } from "../../internal/lazy.ts"
-import { checkOptions, only } from "../../internal/options.ts"
-import { redacted } from "../../internal/redacted.ts"
-import * as Token from "../wire/token.ts"
-import * as BrowserSockets from "./browserSockets.ts"
-import { atClientPort } from "./Discovery.ts"
-import * as InClear from "./inClear.ts"
-import * as NodeSockets from "./nodeSockets.ts"
-import { clientForms, ReplicatedClient } from "./ReplicatedClient.ts"
-import { warningOfCuts } from "./SocketProtocol.ts"
-import type { Transport } from "./Transport.ts"
-import { InvalidUrls, isSecure, type Options, webSocketForms } from "./webSocketOptions.ts"
+import { hasBuiltins } from "../internal/builtin.ts"
+import { violated } from "../internal/invariant.ts"
+import { lazy } from "../internal/lazy.ts"
+import { checkOptions, only } from "../internal/options.ts"
+import { redacted } from "../internal/redacted.ts"
+import * as Token from "../replicated/wire/token.ts"
+import * as BrowserSockets from "../replicated/client/browserSockets.ts"
+import { atClientPort } from "../replicated/client/Discovery.ts"
+import * as InClear from "../replicated/client/inClear.ts"
+import * as NodeSockets from "../replicated/client/nodeSockets.ts"
+import { clientForms } from "../replicated/client/ReplicatedClient.ts"
+import { warningOfCuts } from "../replicated/client/SocketProtocol.ts"
+import type { Transport } from "../replicated/client/Transport.ts"
+import { InvalidUrls, isSecure, type Options, webSocketForms } from "../replicated/client/webSocketOptions.ts"
+import { ReplicatedClient } from "./ReplicatedClient.ts"
 
-const Quorum = lazy<typeof import("./quorum/QuorumClient.ts")>(() =>
-  import("./quorum/QuorumClient.ts" satisfies string)
+const Quorum = lazy<typeof import("../replicated/client/quorum/QuorumClient.ts")>(() =>
+  import("../replicated/client/quorum/QuorumClient.ts" satisfies string)
 )
 
 const problemWith = (urls: ReadonlyArray<string>): string | undefined => {

@@ -4,9 +4,9 @@
  * @module
  */
 import { Effect, Result } from "effect"
-import type { Partition } from "../../../model/Partition.ts"
-import { type QueryError, Unavailable } from "../errors.ts"
-import { ReplicatedClient } from "../ReplicatedClient.ts"
+import type { Partition } from "../../model/Partition.ts"
+import { type QueryError, Unavailable } from "../../replicated/client/errors.ts"
+import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import { hasOthers, reportOf } from "./report.ts"
 
 export { reportOf }

@@ -4,8 +4,8 @@
  * @module
  */
 import { Array as Arr, Option } from "effect"
-import type { Page } from "../../../model/Table.ts"
-import { compare, type Cursor } from "../../../model/table/Key.ts"
+import type { Page } from "../../model/Table.ts"
+import { compare, type Cursor } from "../../model/table/Key.ts"
 
 /** The first rows of all pages together. It ends where the first of them does, since that one's next row is unknown. */
 export const merged = <Row>(

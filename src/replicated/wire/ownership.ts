@@ -1,11 +1,9 @@
 /**
- * What partitions tell clients. What they store is in `src/partitions`.
+ * The fields of refusals and of a status that say what a cluster owns. Its `Ownership` fills them in.
  *
  * @module
  */
 import { Schema } from "effect"
-import { maxNodeIdLength } from "../../model/limits.ts"
-import { NodeId } from "../../model/NodeId.ts"
 import { Bucket, Directory, Partition } from "../../model/Partition.ts"
 
 /** Refuses a request that belongs to another partition. It has had no effect here, and no copy of it ever will. */
@@ -45,25 +43,6 @@ export const shown = {
 export const Mode = Schema.Literals(["serving", "spare", "restored", "replaced"])
 export type Mode = typeof Mode.Type
 
-/** Completes "partition 1 …". */
-export const whyIdle: Record<Exclude<Mode, "serving">, string> = {
-  spare: "has no actors yet: give it some with synod partitions split",
-  restored: "was restored from a backup: run synod partitions resume",
-  replaced: "was replaced by a restored cluster: stop its nodes for good, and use the new ones",
-}
-
 /** What a partition says about itself. */
 export const Report = Schema.Struct({ ...shown, number: Schema.Natural, mode: Mode })
 export type Report = typeof Report.Type
-
-/** The name under which a node forwards to a node of another partition, or to any of them if `node` is empty. */
-export const forwardingName = (from: number, node: string): NodeId =>
-  NodeId.make(`_p${from}.${node}`.slice(0, maxNodeIdLength))
-
-/** The node that a request is forwarded to, for people. */
-export const forwardedInWords = (name: string): string => {
-  const [, from, node] = /^_p(\d+)\.(.*)/.exec(name) ?? []
-  return from === undefined
-    ? `node "${name}"`
-    : `${node ? `node "${node}"` : "a node"} in the partition of bucket ${from}`
-}

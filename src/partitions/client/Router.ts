@@ -8,17 +8,20 @@
  * @module
  */
 import { Effect, Exit, Scope, Semaphore, Stream } from "effect"
-import { Recent } from "../../../internal/Recent.ts"
-import { ofText } from "../../../model/hash.ts"
-import { type Directory, merge, ownerOf, type Partition } from "../../../model/Partition.ts"
-import { isOfTransactions } from "../../wire/envelopes.ts"
-import type { Procedure } from "../calls.ts"
-import type { CallError, WatchError } from "../errors.ts"
-import type { ClientPartitions, ReplicatedClientService as Client } from "../ReplicatedClientService.ts"
+import { Recent } from "../../internal/Recent.ts"
+import { ofText } from "../../model/hash.ts"
+import { type Directory, merge, ownerOf, type Partition } from "../../model/Partition.ts"
+import { isOfTransactions } from "../../replicated/wire/envelopes.ts"
+import type { Procedure } from "../../replicated/client/calls.ts"
+import type { CallError, WatchError } from "../../replicated/client/errors.ts"
+import type {
+  ClientPartitions,
+  ReplicatedClientService as Client,
+} from "../../replicated/client/ReplicatedClientService.ts"
 import { hasOthers, reportOf } from "./report.ts"
 
 /** Makes the client of a partition. Its members may change, so it gets a function that gives the latest entry. */
-export type Connect = (partition: () => Partition, scope: Scope.Scope) => Effect.Effect<Client>
+export type Connect = (partition: () => Partition) => Effect.Effect<Client, never, Scope.Scope>
 
 /** A call, a query or a watch. */
 export type Routed = Procedure | Pick<Procedure, "service">
@@ -166,7 +169,7 @@ export class Router implements ClientPartitions {
     const scope = yield* Scope.fork(this.scope)
     const asked = { entry: partition }
     const latest = () => this.directory.find((listed) => listed.id === id) ?? asked.entry
-    const client = yield* this.connect(latest, scope)
+    const client = yield* Scope.provide(this.connect(latest), scope)
     this.others.set(from, { id, client, scope, asked })
     yield* Effect.forkIn(Effect.interruptible(this.lookOutFor(partition, client)), scope)
     if (known !== undefined) yield* Scope.close(known.scope, Exit.void)

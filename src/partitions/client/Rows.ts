@@ -4,12 +4,12 @@
  * @module
  */
 import { Effect } from "effect"
-import type * as Wire from "../wire/rows.ts"
-import { procedures, RowsRefused } from "../wire/rows.ts"
-import { each } from "./partitions/each.ts"
-import { spread, sum } from "./partitions/tables.ts"
-import { directoryAt, query, type Read, type RemoteTable, tableAt } from "./RemoteTable.ts"
-import { ReplicatedClient } from "./ReplicatedClient.ts"
+import type * as Wire from "../../replicated/wire/rows.ts"
+import { procedures, RowsRefused } from "../../replicated/wire/rows.ts"
+import { each } from "./each.ts"
+import { spread, sum } from "./tables.ts"
+import { directoryAt, query, type Read, type RemoteTable, tableAt } from "../../replicated/client/RemoteTable.ts"
+import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 
 export type { RemoteTable }
 
