@@ -1,6 +1,7 @@
 import { addresses } from "./addresses.ts"
 import { arrows } from "./arrows.ts"
 import { benchCircles, circles } from "./circles.ts"
+import { core } from "./core.ts"
 import { openings, standalone } from "./docstrings.ts"
 import { entries } from "./entries.ts"
 import { groups } from "./groups.ts"
@@ -312,6 +313,22 @@ const docstringCases: ReadonlyArray<Case> = [
   ),
 ]
 
+const ofCore = (text: string, ...faults: ReadonlyArray<string>): Case => ({
+  ...about(core, "src/replicated/replica/Replica.ts")(text, ...faults),
+  others: [
+    { path: "src/services/lock/LockServer.ts", text: `ReplicatedService\n  .make("LockServer", {})` },
+    { path: "src/partitions/names.ts", text: `export const serviceName = "~partitions"` },
+  ],
+})
+
+const coreCases: ReadonlyArray<Case> = [
+  ofCore(`// LockServer\nconst outbox = "a system of partitions"`),
+  ofCore(`service === "~partitions"`, `1: names the service "~partitions"`),
+  ofCore("\nname === `LockServer.${procedure}`", `2: names the service "LockServer"`),
+  ofCore(`partAt(state, ["outbox"])`, `1: names a table of actors in "outbox"`),
+  ofCore(`sizeOf("state.system.sent")`, `1: names a table of actors in "state.system.sent"`),
+]
+
 export const cases: ReadonlyArray<Case> = [
   ...arrowCases,
   ...circleCases,
@@ -324,6 +341,7 @@ export const cases: ReadonlyArray<Case> = [
   ...docstringCases,
   ...variantsCases,
   ...groupsCases,
+  ...coreCases,
   ...pinsCases,
   ...versionsCases,
 ]

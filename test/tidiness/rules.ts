@@ -1,6 +1,7 @@
 import { addresses } from "./addresses.ts"
 import { arrows } from "./arrows.ts"
 import { benchCircles, circles } from "./circles.ts"
+import { core } from "./core.ts"
 import { openings, standalone } from "./docstrings.ts"
 import { entries } from "./entries.ts"
 import { groups } from "./groups.ts"
@@ -28,6 +29,7 @@ export const rules: ReadonlyArray<Rule> = [
   standalone,
   variants,
   groups,
+  core,
   pins,
   versions,
 ]
