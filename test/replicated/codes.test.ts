@@ -3,8 +3,11 @@ import { expect, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { ReplicatedClient } from "@synod/synod"
 import { ChangeRefused } from "../../src/model/Reconfiguration.ts"
-import { codeOfRejection, withCodeOfChange } from "../../src/replicated/wire/codes.ts"
-import { inCluster } from "../actors/fixture.ts"
+import { CodedDefect } from "../../src/replicated/machine/run/CodedDefect.ts"
+import { overrun } from "../../src/replicated/replica/turns/defects.ts"
+import { codeOfDefect, codeOfRejection, withCodeOfChange } from "../../src/replicated/wire/codes.ts"
+import { tooLongToKeep } from "../../src/replicated/wire/wording.ts"
+import { inbox, inCluster } from "../actors/fixture.ts"
 
 const put = { service: "Inbox", procedure: "Put", payload: { key: "ann", payload: { text: "hi" } } }
 
@@ -34,4 +37,17 @@ it.each([
 
 it("a code of a later version counts as none", () => {
   expect(codeOfRejection({ _tag: "Invalid", problem: "no", code: "Later" })).toBe("BadRequest")
+})
+
+inCluster("a handler's own defect is not taken for one of Synod's, whatever it says", function* () {
+  const client = yield* ReplicatedClient
+  const exit = yield* client.call({ ...put, payload: { key: "ann", payload: { text: tooLongToKeep(9, 8) } } })
+  expect(exit).toEqual({ _tag: "Died", code: "Thrown", defect: tooLongToKeep(9, 8) })
+}, { services: [inbox((text) => Effect.die(new Error(text)))] })
+
+it("a stopped run has its code, and a client finds the codes of defects in the words of an older node", () => {
+  expect([overrun(5), new Error(overrun(5).message), null].map(CodedDefect.codeOf))
+    .toEqual(["Overrun", "Thrown", "Thrown"])
+  expect([overrun(5).message, tooLongToKeep(9, 8), "boom"].map((defect) => codeOfDefect({ _tag: "Died", defect })))
+    .toEqual(["Overrun", "TooLarge", "Thrown"])
 })

@@ -55,9 +55,9 @@ const answerOf = <A, E extends CallError>(
   Effect.flatMap(Effect.mapError(asked, explained), (exit) => {
     if (exit._tag === "Success") return Effect.succeed(Schema.decodeUnknownSync(success)(exit.value))
     if (exit._tag === "Failure") return Effect.fail(Schema.decodeUnknownSync(RowsRefused)(exit.error))
-    const code = codeOfDefect(exit.defect)
+    const code = codeOfDefect(exit)
     const problem = `the code of the service has failed: ${exit.defect}`
-    return Effect.fail(new RowsRefused({ reason: "Conflict", problem, ...code && { code } }))
+    return Effect.fail(new RowsRefused({ reason: "Conflict", problem, ...code !== "Thrown" && { code } }))
   })
 
 export const directoryAt = (client: Client): Read<Wire.Directory> =>

@@ -193,7 +193,7 @@ export class PendingCall extends CallerRequest<Exit, CallError> {
   }
 
   private takeExit(exit: Exit): void {
-    if (exit._tag === "Died" && codeOfDefect(exit.defect) === "TooLarge") {
+    if (exit._tag === "Died" && codeOfDefect(exit) === "TooLarge") {
       const { procedure, service } = this.procedure
       const problem = `${exit.defect}: return less, or read it in pages`
       return this.finish(Effect.fail(new Rejected({ service, procedure, problem, code: "TooLarge" })))

@@ -12,6 +12,7 @@ import { type Changes, makeTopicFinder, type TopicFinder } from "./Changes.ts"
 import type { ServiceDigests } from "./commands/Digest.ts"
 import type { Resources } from "./deploy/room.ts"
 import { DueWork } from "./due/DueWork.ts"
+import { CodedDefect } from "./run/CodedDefect.ts"
 import { describeDefect } from "./run/EntryContext.ts"
 import type { Frame, Step } from "./run/Frame.ts"
 import type { Obstacle, Obstacles } from "./Obstacle.ts"
@@ -191,6 +192,7 @@ export class ServiceInstance {
       return seal({
         _tag: "Died",
         defect: frame.context.isReplayed ? describeDefect(defect) : escapeDefect(withCure),
+        ...!frame.context.isReplayed && { code: CodedDefect.codeOf(thrown) },
         ...procedure.defect(defect),
       })
     }

@@ -37,13 +37,22 @@ export const nonceOf = ({ secret }: Guest): string => `guest-${secret}`
 /** Whether a session with this name can be that of a guest. */
 export const isOfGuest = (session: string): boolean => /^\w{1,16}-guest-\w{1,64}$/.test(session)
 
+/** The kinds of defect: the leader has stopped the run, its answer is too long to be kept, or anything else. */
+export const DefectCode = Schema.Literals(["Overrun", "TooLarge", "Thrown"])
+export type DefectCode = typeof DefectCode.Type
+
 /**
  * The outcome of a procedure. Values and errors are in the JSON of their Schemas. `isDenial` says that middleware
- * failed, and the handler did not run. A defect has a `value` if its procedure has a Schema for defects.
+ * failed, and the handler did not run. A defect has a `value` if its procedure has a Schema for defects. Its `code` is
+ * "Overrun", "TooLarge" or "Thrown". Older nodes send none, and neither do those that all run the handlers.
  */
 export const Exit = Schema.Union([
   Schema.TaggedStruct("Success", { value: CheckedJson }),
   Schema.TaggedStruct("Failure", { error: CheckedJson, isDenial: Schema.optionalKey(Schema.Boolean) }),
-  Schema.TaggedStruct("Died", { defect: Schema.String, value: Schema.optionalKey(CheckedJson) }),
+  Schema.TaggedStruct("Died", {
+    defect: Schema.String,
+    code: Schema.optionalKey(Schema.String),
+    value: Schema.optionalKey(CheckedJson),
+  }),
 ])
 export type Exit = typeof Exit.Type

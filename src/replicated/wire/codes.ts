@@ -1,11 +1,12 @@
 /**
- * Gives every refusal a code. Nodes send one, except older nodes, and those that must all sign the same answer. A defect has
- * none either, because logs and sessions keep only its text. So only this file reads their sentences, and those must not change.
+ * Gives every refusal and defect a code. Nodes send one, except older nodes, and those that must all sign the same answer.
+ * Only this file reads their sentences, and those must not change.
  *
  * @module
  */
 import { Schema } from "effect"
 import { ChangeRefused } from "../../model/Reconfiguration.ts"
+import { DefectCode, type Exit } from "./calls.ts"
 import { Invalid, RefusalCode, RejectionCode, type Unavailable } from "./messages.ts"
 import { noOperator, notOwned, noWriteSets, type RowsRefused } from "./rows.ts"
 
@@ -14,6 +15,7 @@ export const badRequest = (id: number, problem: string): Invalid => Invalid({ id
 
 const isRejectionCode = Schema.is(RejectionCode)
 const isRefusalCode = Schema.is(RefusalCode)
+const isDefectCode = Schema.is(DefectCode)
 
 const saysNoProcedure = (problem: string): boolean => problem.includes(' has no procedure "')
 
@@ -46,10 +48,11 @@ export const withCodeOfChange = (refusal: ChangeRefused): ChangeRefused =>
     ? new ChangeRefused({ problem: refusal.problem, code: "NoProtocol" })
     : refusal
 
-/** The code of a defect that Synod itself has caused: the answer is too long to be kept, or the run took too long. */
-export const codeOfDefect = (defect: string): "TooLarge" | "Overrun" | undefined => {
+/** The code of a defect. One of a later version counts as none. */
+export const codeOfDefect = ({ code, defect }: Extract<Exit, { readonly _tag: "Died" }>): DefectCode => {
+  if (isDefectCode(code)) return code
   if (/^its answer is \d+ characters of JSON; at most \d+ can be kept$/.test(defect)) return "TooLarge"
-  return defect.includes("it was stopped after ") ? "Overrun" : undefined
+  return defect.includes("it was stopped after ") ? "Overrun" : "Thrown"
 }
 
 /** Whether a partition has refused a row because another one owns it. */

@@ -5,7 +5,6 @@ import { TestClock } from "effect/testing"
 import { Pace } from "../../../src/cli/files/Pace.ts"
 import { defaultTimeLimitMs } from "../../../src/replicated/machine/service/annotations.ts"
 import { overrun } from "../../../src/replicated/replica/turns/defects.ts"
-import { codeOfDefect } from "../../../src/replicated/wire/codes.ts"
 import { RowsRefused } from "../../../src/replicated/wire/rows.ts"
 
 /** Sends rows with these costs in milliseconds, and returns those that were written, and how often the leader was stopped. */
@@ -18,8 +17,7 @@ const send = Effect.fnUntraced(function* (costs: ReadonlyArray<number>) {
     if (ms <= defaultTimeLimitMs) return written.push(...part)
     stops++
     const problem = overrun(defaultTimeLimitMs).message
-    const code = codeOfDefect(problem)
-    return yield* new RowsRefused({ reason: "Conflict", problem, ...code && { code } })
+    return yield* new RowsRefused({ reason: "Conflict", problem, code: "Overrun" })
   })
   const fiber = yield* Effect.forkChild(Effect.gen(function* () {
     while (left.length > 0) yield* pace.send(left.splice(0, pace.rows), write)

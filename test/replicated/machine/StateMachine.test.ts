@@ -49,6 +49,7 @@ describe("StateMachine: calls", () => {
       const session = bench.open()
       expect(exitOf(bench.call(session, "Misfit.Do", { what }))).toEqual({
         _tag: "Died",
+        code: "Thrown",
         defect: expect.stringMatching(problem),
       })
       expect(bench.query("Misfit.Peek", { change: false })).toEqual({ _tag: "Success", value: 7 })
@@ -277,6 +278,7 @@ describe("StateMachine: sessions (Ongaro 6.3)", () => {
     const session = bench.open()
     expect(exitOf(bench.call(session, "Counter.Add", { by: 10 }, { request: 0 }))).toEqual({
       _tag: "Died",
+      code: "TooLarge",
       defect: expect.stringMatching(/34 characters of JSON; at most 33/),
     })
     expect(bench.query("Counter.Get")).toEqual({ _tag: "Success", value: 0 })

@@ -90,7 +90,7 @@ const running = (work: Work, after: (state: { isDue: boolean }) => void = () => 
 }
 
 const success = (value: Schema.Json) => ({ _tag: "Success", value })
-const died = (defect: RegExp) => ({ _tag: "Died", defect: expect.stringMatching(defect) })
+const died = (defect: RegExp) => ({ _tag: "Died", code: "Thrown", defect: expect.stringMatching(defect) })
 
 describe("a handler that calls other services", () => {
   it("changes all of them in one entry, and each publishes its changes", () => {

@@ -38,6 +38,7 @@ const Account = ReplicatedService.make("Account", {
 
 const died = (...words: ReadonlyArray<string>) => ({
   _tag: "Died",
+  code: "Thrown",
   defect: expect.toSatisfy((defect: string) => words.every((word) => defect.includes(word)), words.join(" … ")),
 })
 
@@ -309,7 +310,10 @@ describe("a state from an older version that its Schema refuses", () => {
           "Loose",
           expect.objectContaining({ message: expect.stringMatching(/older version/) }),
         ]])
-        expect(exitOf(bench.call(session, "Loose.Put", { value: 0.5 }))).toEqual(died("state.value is 0.5"))
+        expect(exitOf(bench.call(session, "Loose.Put", { value: 0.5 }))).toEqual({
+          ...died("state.value is 0.5"),
+          code: undefined,
+        })
         expect(bench.call(session, "Loose.Put", { value: 5 })).toEqual(success(null))
         expect(bench.contents.services[1]).toMatchObject({ state: { value: 5 } })
       }

@@ -117,7 +117,7 @@ describe("The logs, spans and metrics of a handler", () => {
 
 it("a snapshot of metrics is refused, although this replica has none yet", () => {
   const bench = new Bench(doing(Metric.snapshot))
-  expect(exitOf(bench.call(bench.open(), "S.Do"))).toEqual(died(/value of a metric/))
+  expect(exitOf(bench.call(bench.open(), "S.Do"))).toEqual({ ...died(/value of a metric/), code: "Thrown" })
 })
 
 it("the ids of spans are the same on every replica, differ between spans, and leave Random alone", () => {

@@ -11,6 +11,7 @@ import type { Call } from "../Batch.ts"
 import type { Obstacle } from "../Obstacle.ts"
 import type { Procedure } from "../service/Procedure.ts"
 import type { Allowance } from "../service/Service.ts"
+import { CodedDefect } from "./CodedDefect.ts"
 
 /** A call, a read or a due row, as the scheduler sees it. */
 export interface Runnable {
@@ -99,14 +100,14 @@ export const ofRead = (procedure: Procedure, query: Request, cohort?: number): R
 export const bookkeeping: Runnable = { procedure: "", actor: "", limitMs: Infinity }
 
 /** The defect of a run that its leader has stopped, or whose result it could not store. The next run dies with it at once. */
-export class Overrun extends Error {
+export class Overrun extends CodedDefect {
   /** Whether the run has had the whole time limit of its procedure. */
   readonly hadFullLimit: boolean
   /** Whether `onOverrun` has been tried, and has failed in the same way. */
   isUnhandled = false
 
   constructor(message: string, hadFullLimit: boolean, options?: ErrorOptions) {
-    super(message, options)
+    super("Overrun", message, options)
     this.hadFullLimit = hadFullLimit
     // The stack would show only the scheduler.
     this.stack = String(this)

@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { Iterable, Schema } from "effect"
+import { Iterable, Schema, Struct } from "effect"
 import { InFlight } from "../../../internal/InFlight.ts"
 import { violated } from "../../../internal/invariant.ts"
 import * as JsonLength from "../../../model/JsonLength.ts"
@@ -15,6 +15,7 @@ import type { Call } from "../Batch.ts"
 import { type Caller, Form } from "../callers/Form.ts"
 import { guestSessionLength, guestShare, type Limits } from "../limits.ts"
 import { Values } from "../callers/Provided.ts"
+import { CodedDefect } from "../run/CodedDefect.ts"
 
 interface Address {
   length: number
@@ -131,15 +132,18 @@ export const callerIn = (owner: string, call: Call): Caller | undefined => {
 
 /** Leaves out the value of a defect. It may have a stack, which differs between replicas. */
 const imageOf = (request: number, exit: Exit, owner: string | undefined): KeptImage => {
-  const stored: Exit = exit._tag === "Died" ? { _tag: "Died", defect: exit.defect } : exit
+  const stored: Exit = exit._tag === "Died" ? Struct.omit(exit, ["value"]) : exit
   return owner === undefined ? [request, stored] : [request, stored, owner]
 }
+
+/** Older versions drop the code of a defect, and all replicas must count the same length. */
+const asCounted = (exit: Exit): Exit => exit._tag === "Died" ? { _tag: "Died", defect: exit.defect } : exit
 
 export const measure = (request: number, exit: Exit, owner?: string): KeptAnswer => ({
   request,
   exit,
   owner,
-  length: JSON.stringify(imageOf(request, exit, owner)).length + ",".length,
+  length: JSON.stringify(imageOf(request, asCounted(exit), owner)).length + ",".length,
 })
 
 const measureOrEstimate = (request: number, exit: Exit, owner?: string): KeptAnswer => {
@@ -158,7 +162,7 @@ const measureOrEstimate = (request: number, exit: Exit, owner?: string): KeptAns
 export const measureWithin = (request: number, exit: Exit, { answersLength }: Limits, owner?: string): KeptAnswer => {
   const kept = measureOrEstimate(request, exit, owner)
   if (kept.length <= answersLength || exit._tag === "Died") return kept
-  throw new Error(tooLongToKeep(kept.length, answersLength))
+  throw new CodedDefect("TooLarge", tooLongToKeep(kept.length, answersLength))
 }
 
 /**

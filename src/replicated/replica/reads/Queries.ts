@@ -15,6 +15,7 @@ import type { ServiceInstance } from "../../machine/ServiceInstance.ts"
 import type { Timestamp } from "../../machine/run/Timestamp.ts"
 import type { Lock } from "../../machine/transactions/locks.ts"
 import { SpeculativeRun } from "../../machine/transactions/SpeculativeRun.ts"
+import type { DefectCode } from "../../wire/calls.ts"
 import { jsonOfExit } from "../../wire/frames.ts"
 import type * as messages from "../../wire/messages.ts"
 import type { Congestion } from "./Congestion.ts"
@@ -317,7 +318,7 @@ export class Queries {
   private readNoted({ awaited, query, runnable }: Job): Reading {
     const { crashes } = this.with.turns
     const refusal = crashes.begin(runnable, query, nameOf)
-    if (refusal !== undefined) return died(refusal.message)
+    if (refusal !== undefined) return died(refusal.message, "Overrun")
     const reading = this.read(query, awaited)
     crashes.end("completed")
     return reading
@@ -382,18 +383,18 @@ const takePayload = ({ accepted, request }: Query): unknown => {
 const nameOf = ({ request: { payload, procedure, service } }: Query): string =>
   JSON.stringify([service, procedure, payload])
 
-const died = (defect: string): Reading => ({
-  exit: { _tag: "Died", defect },
+const died = (defect: string, code: DefectCode): Reading => ({
+  exit: { _tag: "Died", defect, code },
   length: defect.length,
   hasToldTime: false,
   obstacle: undefined,
   locks: undefined,
 })
 
-const refused = (obstacle: Obstacle): Reading => ({ ...died(obstacle.why), obstacle })
+const refused = (obstacle: Obstacle): Reading => ({ ...died(obstacle.why, "Thrown"), obstacle })
 
 /** A live query that is cut short waits until it gets more time. */
 const stoppedBy = (defect: Overrun, { request }: Query): Reading => {
-  if (!(defect instanceof CutShort)) return died(defect.message)
+  if (!(defect instanceof CutShort)) return died(defect.message, "Overrun")
   return refused(request.isLive === true ? { why: defect.message, isLasting: false, isPause: true } : defect.obstacle)
 }

@@ -5,6 +5,7 @@
  */
 import { Option } from "effect"
 import type { Timers } from "../../../internal/time/Timers.ts"
+import { CodedDefect } from "../../machine/run/CodedDefect.ts"
 import { defaultTimeLimitMs } from "../../machine/service/annotations.ts"
 import { shortMs } from "./times.ts"
 
@@ -30,6 +31,6 @@ export class Hooks {
     const result = this.within(limitMs, hook)
     if (Option.isSome(result)) return result.value
     if (!isOnProbation) this.probationEndsMs.set(owner, this.nowMs() + probationMs)
-    throw new Error(`it was stopped after ${limitMs} ms; look for an endless loop, or let it do less`)
+    throw new CodedDefect("Overrun", `it was stopped after ${limitMs} ms; look for an endless loop, or let it do less`)
   }
 }

@@ -9,17 +9,19 @@
 import { Option, Result } from "effect"
 import { isUnderLimit } from "../../../internal/time/timeLimit.ts"
 import type { Timers } from "../../../internal/time/Timers.ts"
+import { CodedDefect } from "../../machine/run/CodedDefect.ts"
 import { shortMs } from "./times.ts"
 
 /** After a stop, a function is not called for this long. */
 const unusedMs = 3_600_000
 
 /** The defect of a function that was stopped, and is switched off. */
-export class StoppedHook extends Error {
+export class StoppedHook extends CodedDefect {
   readonly untilMs: number
 
   constructor(untilMs: number) {
     super(
+      "Overrun",
       `it was stopped after ${shortMs} ms, and is not used for an hour; look for an endless loop, or let it do less`,
     )
     this.untilMs = untilMs

@@ -1,5 +1,5 @@
 /**
- * The defects of runs that were stopped. Each says why, and what to do about it. `wire/codes.ts` knows them by their first words.
+ * The defects of runs that were stopped. Each says why, and what to do about it. Older clients know them by their first words.
  *
  * @module
  */
