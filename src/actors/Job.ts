@@ -24,6 +24,7 @@ import type { ReplicatedClient, ReplicatedService } from "../replicated/mod.ts"
 import * as SchemaCodec from "../runtime/SchemaCodec.ts"
 import { withTurn } from "./Current.ts"
 import { failureOf, isAnswerOf } from "./jobs/declared.ts"
+import { ResultMigrations, type ResultSteps } from "./jobs/ResultMigrations.ts"
 import { problemWithSchedule } from "./jobs/Retries.ts"
 import type { Attempt, Definition, Worker } from "./jobs/Work.ts"
 import { makeWorker } from "./jobs/worker.ts"
@@ -31,6 +32,7 @@ import { check as checkMigrations, PayloadMigrations } from "./PayloadMigrations
 import type { JobTypes } from "./types.ts"
 
 export * from "./jobs/StandIn.ts"
+export type { ResultSteps }
 export type { Attempt, Offer, Worker } from "./jobs/Work.ts"
 
 /** The options of `Job.make`. */
@@ -38,6 +40,8 @@ export interface Options<Payload, Success, Error, E> {
   readonly payload: Schema.Codec<Payload, unknown>
   /** The steps that convert the payloads of waiting jobs, the oldest first. Make them with `Migration.payload`. Default: none. */
   readonly migrations?: ReadonlyArray<OfPayload>
+  /** The steps that convert results which wait for `onResult`, or come from an earlier version's worker. Default: none. */
+  readonly resultMigrations?: ResultSteps
   /** Default: `Schema.Void`. */
   readonly success?: Schema.Codec<Success, unknown>
   /** The errors that are an answer, such as a declined card. They are not retried. Default: none. */
@@ -91,6 +95,7 @@ export interface Job<Name extends string, Payload, Success, Error = never>
 const forms = {
   payload: "any",
   migrations: "array",
+  resultMigrations: "any",
   success: "any",
   error: "any",
   retry: "any",
@@ -134,6 +139,7 @@ export const make = <const Name extends string, Payload, E, Success = void, Erro
     name,
     payload,
     migrations,
+    resultMigrations: new ResultMigrations(name, options.resultMigrations),
     result,
     isAnswer: isAnswerOf(error),
     concurrency,

@@ -30,7 +30,7 @@ export const Migrations: Context.Reference<ReadonlyArray<OfPayload>> = Context.R
 
 type Convert = (payload: Schema.Json) => Schema.Json
 
-const isFields = (json: Schema.Json | undefined): json is Schema.JsonObject => Predicate.isObject(json)
+export const isFields = (json: Schema.Json | undefined): json is Schema.JsonObject => Predicate.isObject(json)
 
 /** The fields of a payload that a step names, and the others. */
 const divided = (payload: Schema.Json, shape: Shape.Shape): readonly [Schema.Json, Schema.JsonObject] => {
@@ -89,20 +89,22 @@ const runStep = (limits: Limits, step: OfText & Step<Schema.Json>): Schema.Json 
   return limits.run(step, realWatchdog)
 }
 
-const applying = (limits: Limits, waiting: Waiting) => (step: OfPayload, json: Schema.Json): Schema.Json => {
-  const code = `the migration "${step.name}"`
-  const convert = converterOf(step)
-  try {
-    return runStep(limits, { code, waiting, run: () => convert(json) })
-  } catch (cause) {
-    const fault = cause instanceof EndlessStep
-      ? cause.message
-      : `fails ${code} (${faultOf(cause).replace(/^state/, "its result")})`
-    throw new Error(`its payload ${fault}; correct it under the same name`, { cause })
+const applying =
+  (limits: Limits, noun: string, waiting: Waiting) => (step: OfPayload, json: Schema.Json): Schema.Json => {
+    const code = `the migration "${step.name}"`
+    const convert = converterOf(step)
+    try {
+      return runStep(limits, { code, waiting, run: () => convert(json) })
+    } catch (cause) {
+      const fault = cause instanceof EndlessStep
+        ? cause.message
+        : `fails ${code} (${faultOf(cause).replace(/^state/, "its result")})`
+      throw new Error(`its ${noun} ${fault}; correct it under the same name`, { cause })
+    }
   }
-}
 
-const within = (json: Schema.Json, [field, ...rest]: ReadonlyArray<string>, convert: Convert): Schema.Json => {
+/** Converts the part of some JSON that these fields lead to. */
+export const within = (json: Schema.Json, [field, ...rest]: ReadonlyArray<string>, convert: Convert): Schema.Json => {
   if (field === undefined) return convert(json)
   if (!isFields(json)) throw new Error(`a stored payload lacks its field "${field}"`)
   // JSON leaves out the payload of a procedure that has none.
@@ -141,22 +143,38 @@ export interface Waiting {
 const versionOf = (steps: ReadonlyArray<OfPayload>): number | undefined =>
   steps.length === 0 ? undefined : ofText(JSON.stringify(steps.map(({ name }) => name))) >>> 0
 
-const unknownSteps = "its payload has had a migration that this version lacks, or lists in another order; " +
+const unknownSteps = "has had a migration that this version lacks, or lists in another order; " +
   "deploy a version whose list begins with the earlier steps"
 
-/** The steps for a payload, and the fields that lead to it in the JSON of an entry. */
-export class PayloadMigrations {
+/** Where the steps apply. */
+interface Target {
+  /** The fields that lead to the value in the JSON of an entry. */
+  readonly path?: ReadonlyArray<string>
+  /** What faults call the value. */
+  readonly noun?: string
+  readonly limits?: Limits
+}
+
+/** Brings what waits into this version's form. */
+export interface Reading {
+  readonly read: (waiting: Waiting) => Schema.Json
+  readonly pendingFor: (waiting: Waiting) => ReadonlyArray<string>
+}
+
+/** The steps for a payload. */
+export class PayloadMigrations implements Reading {
   private readonly steps: ReadonlyArray<OfPayload>
   private readonly path: ReadonlyArray<string>
+  private readonly noun: string
   /** The version after each number of steps. */
   private readonly versions: ReadonlyArray<number | undefined>
   private readonly limits: Limits
 
   constructor(
     steps: ReadonlyArray<OfPayload>,
-    path: ReadonlyArray<string> = [],
-    limits: Limits = limitsWithin(defaultTimeLimitMs),
+    { limits = limitsWithin(defaultTimeLimitMs), noun = "payload", path = [] }: Target = {},
   ) {
+    this.noun = noun
     this.limits = limits
     this.steps = steps
     this.path = path
@@ -171,11 +189,16 @@ export class PayloadMigrations {
 
   /** The steps for the results of this job. Each comes with the job's payload. */
   get ofResults(): PayloadMigrations {
-    return new PayloadMigrations(this.steps, ["payload", "payload"], this.limits)
+    return new PayloadMigrations(this.steps, { path: ["payload", "payload"], limits: this.limits })
+  }
+
+  /** Whether a version stands for some of these steps, from the first one on. */
+  knows(version: Waiting["version"]): boolean {
+    return this.versions.includes(version)
   }
 
   /** The names of the steps that a payload has yet to pass; none if a version with other steps has made it. */
-  pendingFor({ version }: Waiting): ReadonlyArray<string> {
+  pendingFor({ version }: Pick<Waiting, "version">): ReadonlyArray<string> {
     const passed = this.versions.indexOf(version)
     return passed < 0 ? [] : this.steps.slice(passed).map(({ name }) => name)
   }
@@ -183,11 +206,11 @@ export class PayloadMigrations {
   /** The JSON of a payload in this version's form. Throws if a step fails, or if a version with other steps has made it. */
   read(waiting: Waiting): Schema.Json {
     const { payload, version } = waiting
-    const { path, steps } = this
+    const { noun, path, steps } = this
     const passed = this.versions.indexOf(version)
     if (passed === steps.length) return JSON.parse(payload)
-    if (passed < 0) throw new Error(unknownSteps)
-    const apply = applying(this.limits, waiting)
+    if (passed < 0) throw new Error(`its ${noun} ${unknownSteps}`)
+    const apply = applying(this.limits, noun, waiting)
     return within(JSON.parse(payload), path, (json) => passThrough(steps.slice(passed), json, apply, remainderWithout))
   }
 }
@@ -195,5 +218,8 @@ export class PayloadMigrations {
 /** The steps of the messages for a procedure. */
 export const migrationsOf: (rpc: Rpc.Any) => PayloadMigrations = memoize(({ annotations }: Rpc.Any) => {
   const limitMs = Duration.toMillis(Context.get(annotations, TimeLimit))
-  return new PayloadMigrations(Context.get(annotations, Migrations), ["payload"], limitsWithin(limitMs))
+  return new PayloadMigrations(Context.get(annotations, Migrations), {
+    path: ["payload"],
+    limits: limitsWithin(limitMs),
+  })
 })

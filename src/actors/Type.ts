@@ -26,9 +26,9 @@ import { Deletions } from "./deletion/Deletions.ts"
 import { Renames } from "./deletion/Renames.ts"
 import { isReplayed } from "./replayed.ts"
 import * as StoredCallers from "./StoredCallers.ts"
-import { migrationsOfJob, type Worker } from "./jobs/Work.ts"
+import { migrationsOfJob, migrationsOfResults, type Worker } from "./jobs/Work.ts"
 import { type Draft, type Entry, type EntryKey, isOfJob, Outbox } from "./Outbox.ts"
-import { migrationsOf, PayloadMigrations } from "./PayloadMigrations.ts"
+import { migrationsOf, PayloadMigrations, type Reading } from "./PayloadMigrations.ts"
 import { share, type Shared, type SharedRow, type SharedTable, type Wrapping, wrappingOf } from "./tables.ts"
 import type { StateIndexes } from "./types.ts"
 import { withMarks } from "./placement.ts"
@@ -101,7 +101,7 @@ export class Type {
   readonly empty: State
   private readonly provided: Provided
   /** The steps for the results of its jobs, by their procedures. */
-  private readonly ofResults: ReadonlyMap<string, PayloadMigrations | undefined>
+  private readonly ofResults: ReadonlyMap<string, Reading | undefined>
 
   /** Throws if the definition is invalid. */
   constructor(
@@ -120,7 +120,7 @@ export class Type {
     this.uses = new Set([...this.receivers.keys(), ...jobs.keys()])
     this.jobs = jobs
     this.ofResults = new Map(
-      jobs.entries().map(([job, one]) => [resultProcedureOf(job), migrationsOfJob(one)?.ofResults]),
+      jobs.entries().map(([job, one]) => [resultProcedureOf(job), migrationsOfResults(one)]),
     )
     const ofState = migrations.filter((step) => step?.table === undefined)
     this.layout = ofState.length
@@ -174,7 +174,7 @@ export class Type {
   }
 
   /** The steps for the payload of a message, a timer or a job. */
-  migrationsOf(entry: Entry): PayloadMigrations {
+  migrationsOf(entry: Entry): Reading {
     const { procedure, service } = entry
     if (isOfJob(entry)) {
       const worker = this.jobs.get(procedure)

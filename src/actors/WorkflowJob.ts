@@ -19,6 +19,8 @@ export interface Options {
    * payload. Default: none.
    */
   readonly migrations?: ReadonlyArray<OfPayload>
+  /** The steps that convert results which wait for `onResult`. Those that the engine keeps are not converted. Default: none. */
+  readonly resultMigrations?: Job.ResultSteps
 }
 
 /**
@@ -34,7 +36,7 @@ export const make = <
   workflow: Workflow.Workflow<Name, Payload, Success, Error>,
   options: Options = {},
 ): Job.Job<Name, Payload["Type"], Success["Type"], Error["Type"]> => {
-  checkOptions(`the job "${workflow._tag}"`, options, { migrations: "array" }, "all")
+  checkOptions(`the job "${workflow._tag}"`, options, { migrations: "array", resultMigrations: "any" }, "all")
   const attempt = (payload: Payload["Type"], { begin: onSuspended, hasWaited, identify, isCancelled }: Waiting) =>
     workflow.executionId(payload).pipe(
       Effect.flatMap(identify),

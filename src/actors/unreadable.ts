@@ -15,7 +15,7 @@ import type { JsonCodec } from "../runtime/SchemaCodec.ts"
 import { resultProcedureOf } from "./admin.ts"
 import { type Channels, messagesIn } from "./Channels.ts"
 import { type Entry, isJob, variantOf } from "./Outbox.ts"
-import type { PayloadMigrations, Waiting } from "./PayloadMigrations.ts"
+import type { Reading, Waiting } from "./PayloadMigrations.ts"
 import * as StoredCallers from "./StoredCallers.ts"
 
 type Decoder = Pick<JsonCodec<unknown>, "decode">
@@ -26,23 +26,22 @@ const decodeWith = (codec: Decoder, json: Schema.Json): Result.Result<unknown, s
   return Result.fail(`its payload does not match the Schema: ${messageOf(Cause.squash(decoded.cause))}`)
 }
 
+const readWith = (codec: Decoder, read: () => Schema.Json): Result.Result<unknown, string> =>
+  Result.flatMap(Result.try({ try: read, catch: messageOf }), (json) => decodeWith(codec, json))
+
 const faultAmong = (read: Result.Result<unknown, string>): string | undefined =>
   Result.isFailure(read) ? read.failure : undefined
 
-/** Why a codec refuses this JSON; `undefined` if it does not. */
-export const faultIn = (codec: Decoder, json: string): string | undefined =>
-  faultAmong(decodeWith(codec, JSON.parse(json)))
+/** Why some JSON cannot be migrated, or why a codec refuses it; `undefined` if it does not. */
+export const faultIn = (codec: Decoder, read: () => Schema.Json): string | undefined =>
+  faultAmong(readWith(codec, read))
 
 /** Migrates and decodes a payload, or says why it cannot. */
 export const readPayload = (
   codec: Decoder,
-  migrations: PayloadMigrations,
+  migrations: Reading,
   waiting: Waiting,
-): Result.Result<unknown, string> =>
-  Result.flatMap(
-    Result.try({ try: () => migrations.read(waiting), catch: messageOf }),
-    (json) => decodeWith(codec, json),
-  )
+): Result.Result<unknown, string> => readWith(codec, () => migrations.read(waiting))
 
 /** Why a payload cannot be read; `undefined` if it can. */
 export const faultInPayload = (...given: Parameters<typeof readPayload>): string | undefined =>
@@ -59,7 +58,7 @@ interface Reader {
 export interface Receivers {
   readonly actors: ReadonlyMap<string, ReadonlyMap<string, Rpc.Any>>
   readonly jobs: ReadonlyMap<string, Reader>
-  readonly migrationsOf: (entry: Entry) => PayloadMigrations
+  readonly migrationsOf: (entry: Entry) => Reading
   /** Whether a handler may still read the provided service with this key, although it has no Schema. */
   readonly mayNeed: (key: string) => boolean
 }

@@ -9,7 +9,8 @@ import type { JsonCodec } from "../../runtime/SchemaCodec.ts"
 import { workers } from "../../services/workers.ts"
 import type { Contract } from "../contract.ts"
 import type { Entry } from "../Outbox.ts"
-import type { PayloadMigrations } from "../PayloadMigrations.ts"
+import type { PayloadMigrations, Reading } from "../PayloadMigrations.ts"
+import type { ResultMigrations } from "./ResultMigrations.ts"
 
 /** Hands a job to the queue from which the workers of older versions take it. */
 export type Offer = (entry: Entry) => Effect.Effect<void>
@@ -36,6 +37,7 @@ export interface Definition {
   readonly name: string
   readonly payload: Schema.Codec<unknown, unknown>
   readonly migrations: PayloadMigrations
+  readonly resultMigrations: ResultMigrations
   readonly result: Schema.Codec<Result.Result<unknown, unknown>, unknown>
   /** Whether an error is one that the job declares. */
   readonly isAnswer: (error: unknown) => boolean
@@ -58,6 +60,12 @@ export const works: WeakMap<object, Work> = new WeakMap()
 
 /** The steps for the payloads of a worker's jobs. */
 export const migrationsOfJob = ({ offer }: Worker): PayloadMigrations | undefined => works.get(offer)?.migrations
+
+/** The steps for the messages that bring the results of a worker's jobs to `onResult`. */
+export const migrationsOfResults = ({ offer }: Worker): Reading | undefined => {
+  const work = works.get(offer)
+  return work?.resultMigrations.withPayload(work.migrations.ofResults)
+}
 
 /** Tells a worker where to look for its jobs, and nodes that it is a worker. A program may have wrapped its `run`. */
 export const noteUser = ({ offer, run }: Worker, user: Contract): void => {

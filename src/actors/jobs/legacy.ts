@@ -28,7 +28,7 @@ import { faultOfJob } from "../unreadable.ts"
 import * as Lifecycle from "./lifecycle.ts"
 import type { Source } from "./procedures.ts"
 import { type Ending, leaseOf } from "./Progress.ts"
-import type { Offer, Worker } from "./Work.ts"
+import { type Offer, type Worker, works } from "./Work.ts"
 
 type Outbox = Outbox.Outbox
 
@@ -77,11 +77,15 @@ export function* offer(type: Type, outbox: Outbox, job: Outbox.Job, now: Now): P
 export const mayRun = ({ progress }: Outbox.Job): boolean =>
   progress?.stage._tag !== "Stopping" && (leaseOf(progress)?.ticket ?? ticket) === ticket
 
-/** Ends a job for a worker that has no ticket. */
-export const finish = (type: Type, outbox: Outbox, job: Outbox.Job, ending: Ending, now: Now): Program<Outbox> =>
-  Lifecycle.isBegun(job) && leaseOf(job.progress)?.ticket === ticket
+/** Ends a job for a worker that has no ticket. Such a worker gets payloads in this version's form, and answers in it too. */
+export const finish = (type: Type, outbox: Outbox, job: Outbox.Job, given: Ending, now: Now): Program<Outbox> => {
+  const worker = type.jobs.get(job.procedure)
+  const work = worker && works.get(worker.offer)
+  const ending = work === undefined ? given : { ...given, result: work.resultMigrations.stamped(given.result) }
+  return Lifecycle.isBegun(job) && leaseOf(job.progress)?.ticket === ticket
     ? Lifecycle.settle(type, outbox, job, { _tag: "Ended", ending }, now)
     : Lifecycle.stop(type, outbox, job, ending, now)
+}
 
 /** Moves what the element of a job knows into its entry. Returns `undefined` if it has none. */
 export function* takeOver(type: Type, outbox: Outbox, entry: Outbox.Job, call: Call): Program<Outbox | undefined> {

@@ -6,7 +6,7 @@
  *
  * @module
  */
-import { Effect, Iterable, Option } from "effect"
+import { Effect, Iterable, Option, type Schema } from "effect"
 import { invariant, violated } from "../../internal/invariant.ts"
 import * as Table from "../../model/Table.ts"
 import type { Program } from "../../replicated/ReplicatedService.ts"
@@ -267,7 +267,11 @@ const faultOfResult = ({ jobs }: Type, job: Job, { result }: Ending): string | u
   const unreadable = leaseOf(job.progress) === undefined ? faultOfJob(worker, job) : undefined
   if (unreadable !== undefined) return unreadable
   const work = worker && works.get(worker.offer)
-  return result.startsWith('"') ? String(JSON.parse(result)) : work && faultIn(work.results(), result)
+  const json: Schema.Json = JSON.parse(result)
+  if (typeof json === "string") return json
+  // During a deploy, such a result waits in its lane for the next leader.
+  if (work === undefined || work.resultMigrations.isOfOtherVersion(json)) return undefined
+  return faultIn(work.results(), () => work.resultMigrations.read(json))
 }
 
 const resultOf = (

@@ -44,7 +44,7 @@ const encode = (work: Work, held: Held, answer: Answer, error: string | null): E
   const json = Result.getOrElse(encoded, (mismatch) => describeMismatch(answer, mismatch))
   const tooDeep = problemOfNesting(`its ${part}`, json)
   if (tooDeep !== undefined) return failure(tooDeep, "TooLarge")
-  const ending = { result: JSON.stringify(json), error }
+  const ending = { result: work.resultMigrations.stamped(JSON.stringify(json)), error }
   return failureOfSize(part, [held, ending], maxReportBytes, envelopeBytes) ?? ending
 }
 
