@@ -1,5 +1,5 @@
 /**
- * Reads the text of a function without a parser: what it says apart from its layout, and whether it only picks fields.
+ * Reads the text of a function without a parser: what it says apart from its layout, and which fields it picks.
  *
  * @module
  */
@@ -159,4 +159,59 @@ export const pickedFromKeyBy = (source: string): Fields | undefined => {
   const [start = "", enclosed, bare, pattern, unpacked] = unpacking.exec(text) ?? []
   const unpacksKey = unpacked !== undefined && unpacked === (enclosed ?? bare)
   return pickedIn(unpacksKey ? `( ${pattern} ) => { return ${text.slice(start.length)}` : text)
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Functions that take the name of a field from a variable, as `(row) => row[field]` does.
+
+/** Without these, and without calls of other functions, a function ends and changes nothing. */
+const mayHaveEffect = /^(for|while|do|new|delete|async|instanceof|\+\+|--|(\*\*|<<|>>>?|&&|\|\||\?\?|[-+*/%&|^])?=)$/
+
+const isOfValues = (method: string): boolean => method.slice(1) in String.prototype || method.slice(1) in Date.prototype
+
+const isHarmless = (tokens: ReadonlyArray<string>): boolean => {
+  const parameters = tokens[0] === "(" || tokens[1] === "=>" ? 0 : tokens.indexOf("(")
+  return tokens.every((token, at) => {
+    const before = tokens[at - 1]
+    const isCall = /^[(`]/.test(token) && at > parameters && (endsOperand(before) || before === "?.") && before !== "if"
+    return isCall ? isOfValues(String(before)) : tokens[at - 2] === "const" || !mayHaveEffect.test(token)
+  })
+}
+
+/** Whether it has `value[name]` or `{ [name]: value }`, where the name is no literal. */
+const hasComputedName = (tokens: ReadonlyArray<string>): boolean =>
+  tokens.some((token, at) => {
+    const before = tokens[at - 1]
+    const isOfPattern = (before === "{" || before === ",") && tokens[tokens.indexOf("]", at) + 1] === ":"
+    const isAccess = endsOperand(before) || before === "?."
+    return token === "[" && (isAccess || isOfPattern) && !/^["'\d]/.test(String(tokens[at + 1]))
+  })
+
+/** Stands for any value, and notes the names of all fields that are read from it, or from those. */
+const noting = (names: Array<string>): object => {
+  const value: object = new Proxy(() => {}, {
+    apply: () => value,
+    get: (_, name) => {
+      if (typeof name === "symbol") return name === Symbol.toPrimitive ? () => 1 : undefined
+      names.push(name)
+      return value
+    },
+  })
+  return value
+}
+
+/**
+ * All fields that a function reads, in their order, if it takes a name from a variable. Then only they tell two functions of one
+ * factory apart. It runs the function to find them, unless that may have an effect.
+ */
+export const hiddenReadsOf = (fn: object): ReadonlyArray<string> | undefined => {
+  const tokens = tokensOf(String(fn))
+  if (typeof fn !== "function" || !hasComputedName(tokens) || !isHarmless(tokens)) return undefined
+  const names: Array<string> = []
+  try {
+    fn(noting(names), noting(names))
+  } catch {
+    // It needs a real row. The names up to here still count.
+  }
+  return names
 }

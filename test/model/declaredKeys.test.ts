@@ -112,6 +112,30 @@ it("two functions that differ only in parentheses are two indexes", () => {
   expect(one.agreesWith(other.header, "index")).toBe(false)
 })
 
+type Line = typeof Line.Type
+type Field = keyof Line
+
+it.each<(field: Field) => (line: Line) => Table.Key | undefined>([
+  (field) => (line) => line[field],
+  (field) => ({ [field]: value }) => value,
+  (field) => (line) => line.net + line.tax - line[field],
+  (field) => (line) => `${line[field]}`.toLowerCase(),
+  (field) => (line) => line.id > 0 ? [line[field], line.id] : undefined,
+])("%#: two functions of one factory are two indexes if they read other fields", (factory) => {
+  expect(by(factory("net")).agreesWith(by(factory("tax")).header, "index")).toBe(false)
+  expect(by(factory("net")).agreesWith(by(factory("net")).header, "index")).toBe(true)
+})
+
+it("a function that may have an effect does not run before there is a row", () => {
+  const seen: Array<unknown> = []
+  const note = (value: number) => seen.push(value)
+  const field: Field = "net"
+  by((line) => note(line[field]))
+  by((line) => seen.push(line[field]))
+  by((line) => seen[0] = line[field])
+  expect(seen).toEqual([])
+})
+
 it("an index leaves out a row that only inherits its field", () => {
   const Car = Schema.Struct({ id: Schema.Int, constructor: Schema.optionalKey(Schema.String) })
   const Cars = Table.schema(Car, { key: "id", indexes: { one: "constructor", two: ["constructor", "id"] } })

@@ -4,7 +4,7 @@
  * @module
  */
 import { Predicate, SchemaAST } from "effect"
-import { type Fields, pickedBy, withoutLayout } from "../../internal/functionText.ts"
+import { type Fields, hiddenReadsOf, pickedBy, withoutLayout } from "../../internal/functionText.ts"
 import { didYouMean } from "../../internal/options.ts"
 import { ofText } from "../hash.ts"
 import { fieldsOfClass } from "../storable/declarations.ts"
@@ -38,7 +38,7 @@ export type Selector = Fields | KeyOf<unknown>
 export interface Code {
   /** The text of a function that does the same. */
   readonly text: string
-  /** Two functions share this text only if they have the same code, or pick the same fields. */
+  /** Two functions share this text only if they pick the same fields, or have the same code. That may still use other constants or helpers. */
   readonly identity: string
   /** The fields that it reads, if those are declared. */
   readonly reads?: ReadonlyArray<string>
@@ -51,7 +51,9 @@ export const codeOf = (fn: object): Code => {
   if (known !== undefined) return known
   const text = String(fn)
   const picked = pickedBy(text)
-  return { text, identity: picked === undefined ? withoutLayout(text) : JSON.stringify(picked) }
+  if (picked !== undefined) return { text, identity: JSON.stringify(picked) }
+  const hidden = hiddenReadsOf(fn)
+  return { text, identity: withoutLayout(text) + (hidden === undefined ? "" : ` of ${JSON.stringify(hidden)}`) }
 }
 
 /** Makes the code of a wrapper follow that of the function within it. Otherwise no edit would rebuild its index. `reads` are the fields that the wrapper reads, if those are known. */
