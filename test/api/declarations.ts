@@ -54,7 +54,7 @@ const reachedBy = (emitted: Emitted, symbol: ts.Symbol): ReadonlyArray<ts.Symbol
   (isModule(symbol)
     ? membersOf(emitted, symbol).map((member) => follow(emitted, member))
     : ownDeclarations(emitted, symbol).flatMap((declaration) =>
-      Array.from(nodesOf(declaration), (node) => targetOf(emitted, node))
+      nodesOf(declaration).map((node) => targetOf(emitted, node))
     ))
     .flatMap((target) => typeof target?.root === "object" ? [target.root] : [])
 

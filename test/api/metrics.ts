@@ -11,12 +11,12 @@ const namesIn = (node: ts.Node | undefined): ReadonlyArray<string> =>
 /** The labels are the `attributes` among the options, or else an object of their own. */
 const labelsIn = (argument: ts.Node): ReadonlyArray<string> =>
   namesIn(argument).includes("description")
-    ? [...nodesOf(argument)].filter(ts.isPropertyAssignment).filter(({ name }) => name.getText() === "attributes")
+    ? nodesOf(argument).filter(ts.isPropertyAssignment).filter(({ name }) => name.getText() === "attributes")
       .flatMap(({ initializer }) => namesIn(initializer))
     : namesIn(argument)
 
 export function* metricsOf(files: ReadonlyArray<File>): Generator<string> {
-  for (const node of files.filter(({ text }) => text.includes("synod_")).flatMap((file) => [...nodesOf(parse(file))])) {
+  for (const node of files.filter(({ text }) => text.includes("synod_")).flatMap((file) => nodesOf(parse(file)))) {
     if (!(ts.isStringLiteral(node) || ts.isIdentifier(node)) || !/^synod_\w+$/.test(node.text)) continue
     const call = ts.isPropertyAssignment(node.parent) ? node.parent.initializer : node.parent
     if (!ts.isCallExpression(call)) continue

@@ -7,7 +7,7 @@ type Imports = ReadonlyMap<string, number>
 
 const importsOf = (file: File): Imports =>
   new Map(
-    Array.from(nodesOf(parse(file))).flatMap((node) => {
+    nodesOf(parse(file)).flatMap((node) => {
       const specifier = importedBy(node)
       if (specifier?.startsWith(".") !== true) return []
       return [[posix.join(posix.dirname(file.path), specifier), lineOf(node)] as const]

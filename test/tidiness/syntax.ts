@@ -1,15 +1,24 @@
 import ts from "typescript"
 import type { File } from "./rule.ts"
 
+const parsed = new WeakMap<File, ts.SourceFile>()
+
+/** The syntax of a file. All rules share it. */
 export const parse = (file: File): ts.SourceFile =>
-  ts.createSourceFile(file.path, file.text, ts.ScriptTarget.Latest, true, ts.ScriptKind.TS)
+  parsed.getOrInsertComputed(
+    file,
+    ({ path, text }) => ts.createSourceFile(path, text, ts.ScriptTarget.Latest, true, ts.ScriptKind.TS),
+  )
 
 /** A node and everything below it, in the order of the text, without comments. */
-export function* nodesOf(node: ts.Node): Generator<ts.Node> {
-  yield node
-  const children: Array<ts.Node> = []
-  ts.forEachChild(node, (child) => void children.push(child))
-  for (const child of children) yield* nodesOf(child)
+export const nodesOf = (root: ts.Node): ReadonlyArray<ts.Node> => {
+  const nodes: Array<ts.Node> = []
+  const visit = (node: ts.Node): void => {
+    nodes.push(node)
+    ts.forEachChild(node, visit)
+  }
+  visit(root)
+  return nodes
 }
 
 export const lineOf = (node: ts.Node): number => {
