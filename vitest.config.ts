@@ -1,12 +1,20 @@
+import { globSync } from "node:fs"
 import { availableParallelism } from "node:os"
+import { basename } from "node:path"
 import process from "node:process"
-import { defineConfig, type TestProjectConfiguration } from "vitest/config"
+import { defineConfig, type TestProjectConfiguration, type TestUserConfig } from "vitest/config"
 import { BaseSequencer, type TestSpecification } from "vitest/node"
 import { nodeVariables } from "./src/internal/program.ts"
+import { usesRealWorld } from "./test/support/lanes.ts"
 
 /** Short files that run for long. In a clean checkout Vitest goes by size, and would run them last, beside idle cores. */
+const long = [
+  ...["api", "catalogue", "common", "Day", "days", "ladder", "lies", "memory", "model", "package", "register"],
+  ...["shop", "shrink", "simulate", "simulation", "small", "work"],
+]
+
 const isLong = ({ moduleId }: TestSpecification): boolean =>
-  /\/(model|catalogue|package|shrink)(\.system)?\.test\.ts$/.test(moduleId)
+  long.includes(basename(moduleId).replace(/(\.system)?\.test\.ts$/, ""))
 
 class LongestFirst extends BaseSequencer {
   override async sort(files: Array<TestSpecification>): Promise<Array<TestSpecification>> {
@@ -39,8 +47,29 @@ const quick = [
   { extends: true, test: { name: "alone", include: alone } },
 ] satisfies Array<TestProjectConfiguration>
 
+/** The system tests that only compute. */
+const virtual = (): Array<string> => globSync(system).filter((file) => !usesRealWorld(file))
+
+/** The files of each mode. The gate runs the system tests in two halves, side by side. */
+const filesOf = (mode: string): TestUserConfig => {
+  switch (mode) {
+    case "system":
+      return { include: [system], isolate: false }
+    case "system-real":
+      return { include: [system], exclude: virtual(), isolate: false }
+    case "system-virtual":
+      return { include: virtual(), isolate: false, maxWorkers: availableParallelism() }
+    case "kubernetes":
+      return { include: [kubernetes] }
+    default:
+      return { projects: quick }
+  }
+}
+
+const isSystem = (mode: string): boolean => mode.startsWith("system")
+
 /** When a test counts as hung. Some system tests compute for two minutes, and a busy machine gives them a third of a core. */
-const hangMsOf = (mode: string): number => mode === "system" ? 600_000 : 180_000
+const hangMsOf = (mode: string): number => isSystem(mode) ? 600_000 : 180_000
 
 /**
  * Deno has one cache of compiled code, and fills it anew whenever these flags change. That doubles the time to start a process.
@@ -58,10 +87,8 @@ const largeYoungHeap = process.versions.deno === undefined
 
 export default defineConfig(({ mode }) => ({
   test: {
-    ...{ system: { include: [system], isolate: false }, kubernetes: { include: [kubernetes] } }[mode] ??
-      { projects: quick },
     // Otherwise a Deno that a test starts may report downloads and locks among the output of its program.
-    env: { DENO_LOG: "error", ...mode === "system" && ofNodes },
+    env: { DENO_LOG: "error", ...isSystem(mode) && ofNodes },
     // `threads` is flaky under Deno; `forks` is not.
     pool: "forks",
     execArgv: largeYoungHeap,
@@ -75,5 +102,6 @@ export default defineConfig(({ mode }) => ({
     reporters: ["default", "./test/reporter.ts"],
     testTimeout: hangMsOf(mode),
     hookTimeout: hangMsOf(mode),
+    ...filesOf(mode),
   },
 }))
