@@ -83,7 +83,7 @@ it.each(Object.entries(programs))("reads what %s writes", (name, program) => {
     const run = Effect.gen(function* () {
       const drawn = yield* table(program.holds)
       const file = yield* fileOf(program, drawn)
-      const again = `${replay("test/cli/files/programs.test.ts", seed)}\n${JSON.stringify(file)}`
+      const again = `${replay("test/cli/files/programs.system.test.ts", seed)}\n${JSON.stringify(file)}`
       expect(judge(program, drawn, file, yield* between(1, 200)), again).toBeUndefined()
     })
     Effect.runSync(Random.withSeed(run, `${name} ${seed}`))
