@@ -330,10 +330,8 @@ const renewMetricAttributes = (): boolean =>
 
 /** Returns a function that puts all these back as they are now. `host` is `globalThis`. No hash or comparison may be under way. */
 export const markGlobals = (host: object): () => void => {
-  const [fiber, stackLength]: ReadonlyArray<unknown> = [
-    Reflect.get(host, currentFiber),
-    Reflect.get(Error, "stackTraceLimit"),
-  ]
+  const fiber: unknown = Reflect.get(host, currentFiber)
+  const stackLength: unknown = Reflect.get(Error, "stackTraceLimit")
   return () => {
     Reflect.set(host, currentFiber, fiber)
     Reflect.set(Error, "stackTraceLimit", stackLength)

@@ -20,9 +20,9 @@ export const trackBlames = (): void => void (storage ??= new (builtin("node:asyn
 /** Who gets the errors that escape from the running code. */
 export const currentBlame = (): Blame | undefined => storage?.getStore()
 
-/** Runs a function whose escaping errors go to `blame`, or to nobody. */
+/** Runs a function whose escaping errors go to `blame`, or to nobody. On Deno, each change of the blame copies the context. */
 export const withBlame = <A>(blame: Blame | undefined, run: () => A): A =>
-  storage === undefined ? run() : storage.run(blame, run)
+  storage === undefined || storage.getStore() === blame ? run() : storage.run(blame, run)
 
 /** Goes back to an earlier blame after a time limit has stopped `withBlame` half way. */
 export const restoreBlame = (blame: Blame | undefined): void => storage?.enterWith(blame)

@@ -3,15 +3,28 @@
  *
  * @module
  */
-import { Predicate } from "effect"
 import { builtin } from "../builtin.ts"
 import { once } from "../memoize.ts"
 
-/** The functions that end the process. Deno's global `close` is one, and code calls that when it has forgotten to define its own. */
-const exits = once((): ReadonlyArray<readonly [host: object, name: string]> => {
-  const { Deno }: { readonly Deno?: object; readonly process?: object } = globalThis
-  const ofNode = [builtin("node:process"), "exit"] as const
-  return Deno === undefined ? [ofNode] : [ofNode, [Deno, "exit"], [globalThis, "close"]]
+type End = (...args: ReadonlyArray<never>) => unknown
+
+/** Where a function is that ends the process. Every batch replaces it twice, and `Reflect.set` is slow. */
+interface Place {
+  readonly get: () => End | undefined
+  readonly set: (end: End) => void
+}
+
+/** Deno's global `close` is such a function too, and code calls that when it has forgotten to define its own. */
+const places = once((): ReadonlyArray<Place> => {
+  const process: { exit: End } = builtin("node:process")
+  const host: { readonly Deno?: { exit: End }; readonly process?: object; close?: End } = globalThis
+  const { Deno } = host
+  const ofNode: Place = { get: () => process.exit, set: (end) => process.exit = end }
+  return Deno === undefined ? [ofNode] : [
+    ofNode,
+    { get: () => Deno.exit, set: (end) => Deno.exit = end },
+    { get: () => host.close, set: (end) => host.close = end },
+  ]
 })
 
 /** Nothing can stop an `exit` that was imported by name. Once that has told its listeners, the process must end. */
@@ -34,14 +47,14 @@ export const refuseExit = (): never => {
 
 /** Makes those functions call `check` first, which may throw. Returns a function that undoes this. */
 export const guardExits = (check: () => void): () => void => {
-  const undo = exits().map(([host, name]) => {
-    const exit: unknown = Reflect.get(host, name)
-    if (!Predicate.isFunction(exit)) return () => {}
-    Reflect.set(host, name, (...args: ReadonlyArray<unknown>): unknown => {
+  const undo = places().map(({ get, set }) => {
+    const end = get()
+    if (typeof end !== "function") return () => {}
+    set((...args) => {
       if (!isExiting) check()
-      return Reflect.apply(exit, host, args)
+      return end(...args)
     })
-    return () => Reflect.set(host, name, exit)
+    return () => set(end)
   })
   return () => undo.forEach((step) => step())
 }

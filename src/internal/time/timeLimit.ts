@@ -92,10 +92,10 @@ const attempt = <A>(limitMs: number, run: () => A): Option.Option<A> => {
   const allowExits = guardExits(refuseExit)
   let ended: Result.Result<A, unknown> | undefined
   try {
-    Reflect.set(globalThis, "console", safeConsoleOf(console))
+    globalThis.console = safeConsoleOf(console)
     ended = exempt(() => watch(run, limitMs + graceMs))
   } finally {
-    Reflect.set(globalThis, "console", console)
+    globalThis.console = console
     allowExits()
   }
   // After that time, native code may have turned the stop into an error, and the function may have caught it.

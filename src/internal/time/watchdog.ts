@@ -33,14 +33,16 @@ const nothing = () => {}
 const tools = once(() => {
   builtin("node:v8").setFlagsFromString(keepLoopsStoppable)
   const { constants, createContext, Script } = builtin("node:vm")
-  const script = new Script("run()")
-  const context = createContext(constants.DONT_CONTEXTIFY)
+  const script = new Script("holder.run()")
+  // It is slow to change a global variable of another context.
+  const holder = { run: nothing }
+  const context = Object.assign(createContext(constants.DONT_CONTEXTIFY), { holder })
   const inScript = (run: () => void, timeout?: number): void => {
-    context.run = run
+    holder.run = run
     try {
       script.runInContext(context, { timeout, displayErrors: false })
     } finally {
-      context.run = nothing
+      holder.run = nothing
     }
   }
   return { inScript, catchStop: makeCatchStop(inScript), neverSet: new Int32Array(new SharedArrayBuffer(4)) }
