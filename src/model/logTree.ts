@@ -50,8 +50,12 @@ const branch = <A>(level: number, children: ReadonlyArray<Node<A> | undefined>):
   children,
 })
 
-/** Placeholders for entries that a vector does not hold. */
-export const absent = (count: number): Array<undefined> => new Array<undefined>(count).fill(undefined)
+/** Placeholders for entries that a vector does not hold. For so few, `fill` is slower than a loop. */
+export const absent = (count: number): Array<undefined> => {
+  const placeholders: Array<undefined> = []
+  while (placeholders.length < count) placeholders.push(undefined)
+  return placeholders
+}
 
 const levelOf = <A>(node: Node<A>): number => node._tag === "Leaf" ? 0 : node.level
 
