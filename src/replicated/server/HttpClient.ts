@@ -4,7 +4,6 @@
  * @module
  */
 import { Cause, Effect, Exit, type Fiber } from "effect"
-import { memoizeLast } from "../../internal/memoize.ts"
 import type { DirectRequest, DirectResponse, DirectRoute } from "../wire/http.ts"
 import type { Admission } from "./admission.ts"
 import type { ForwardProbe } from "./forwarding.ts"
@@ -31,16 +30,22 @@ export interface Dependencies extends Admission {
 export const routeFailed = "the node failed to answer; its log says why"
 
 /** Requests of one kind have answers of about the same length, for example `GET /v1/kv/*`. */
-export const kindOf = (method: string | undefined, url: string): string => `${method} ${patternOf(url)}`
+export const kindOf = (method: string | undefined, url: string): string => {
+  const path = pathOf(url)
+  let rootEnd = path.length
+  let slashes = 0
+  for (let at = path.indexOf("/"); at >= 0; at = path.indexOf("/", at + 1)) if (++slashes === 3) rootEnd = at
+  return `${method} ${path.slice(0, Math.min(rootEnd, maxRootLength))}${"/*".repeat(Math.max(0, slashes - 2))}`
+}
 
-const patternOf = memoizeLast((url) => {
-  const [path = ""] = url.split("?")
-  return path.split("/").map((part, index) => index < 3 ? part.slice(0, 16) : "*").join("/")
-})
+/** How much of its first two segments a kind keeps. */
+const maxRootLength = 34
+
+const pathOf = (url: string): string => url.includes("?") ? url.slice(0, url.indexOf("?")) : url
 
 /** The last part of a path names a procedure or a key, and the rest names its actor or service. */
 export const ownerOf = (url: string): string => {
-  const [path = ""] = url.split("?")
+  const path = pathOf(url)
   return path.slice(0, path.lastIndexOf("/"))
 }
 

@@ -77,10 +77,10 @@ class PlainCall implements DirectJob {
     const { admitted: { client, head }, socket } = this
     if (!socket.writable) return
     const { identity, settings: { origins } } = client.with
-    const lines = linesOf({ ...clusterHeadersOf(identity()), ...originHeadersOf(head, origins), ...headers })
+    const ofPort = linesOf(clusterHeadersOf(identity()), headers) + linesOf(originHeadersOf(head, origins), headers)
     // On Deno, an empty write over TLS never calls back.
     const body = mayHaveBody(status) && bytes?.length !== 0 ? bytes ?? text : ""
-    const answerHead = answerHeadOf(status, lines, Buffer.byteLength(body))
+    const answerHead = answerHeadOf(status, ofPort + linesOf(headers), Buffer.byteLength(body))
     if (typeof body !== "string" || body.length > partBytes) return void this.sendLong(answerHead, body)
     this.sendLast(answerHead + body)
   }

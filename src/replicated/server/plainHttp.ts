@@ -65,14 +65,28 @@ const framing = /^(connection|content-length|keep-alive|transfer-encoding)$/i
 const validName = /^[\w!#$%&'*+.^`|~-]+$/
 const validValue = /^[\t -~]*$/
 
-/** The lines of these headers. Throws if one would not stay a single header. */
-export const linesOf = (headers: HeaderFields): string => {
+/** The latest header of each name. Answers have few names, and nearly always the same values. */
+const latest = new Map<string, { readonly value: string; readonly line: string }>()
+const maxLatest = 64
+
+const lineOf = (name: string, value: string): string => {
+  const known = latest.get(name)
+  if (known?.value === value) return known.line
+  if (!validName.test(name) || !validValue.test(value)) {
+    throw new TypeError(`the header ${JSON.stringify(name)} of an answer has characters that HTTP does not allow`)
+  }
+  const line = framing.test(name) ? "" : `${name}: ${value}\r\n`
+  if (latest.size >= maxLatest) latest.clear()
+  latest.set(name, { value, line })
+  return line
+}
+
+/** The lines of these headers, apart from those that are `replaced`. Throws if one would not stay a single header. */
+export const linesOf = (headers: HeaderFields, replaced?: HeaderFields): string => {
   let lines = ""
-  for (const [name, value] of Object.entries(headers)) {
-    if (!validName.test(name) || !validValue.test(value)) {
-      throw new TypeError(`the header ${JSON.stringify(name)} of an answer has characters that HTTP does not allow`)
-    }
-    if (!framing.test(name)) lines += `${name}: ${value}\r\n`
+  for (const name of Object.keys(headers)) {
+    const value = headers[name]
+    if (value !== undefined && replaced?.[name] === undefined) lines += lineOf(name, value)
   }
   return lines
 }

@@ -11,6 +11,7 @@ import * as HttpServerResponse from "effect/http/HttpServerResponse"
 import * as ProblemDetails from "effect/http/ProblemDetails"
 import { invariant, violated } from "../../internal/invariant.ts"
 import type { ActorKey } from "../../model/ActorKey.ts"
+import type { Procedure } from "../../replicated/client/calls.ts"
 import { hasCode, Unavailable } from "../../replicated/client/errors.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import { keysOf, keysOfService } from "../../replicated/machine/service/annotations.ts"
@@ -72,17 +73,19 @@ const call = (
   posted: Posted,
 ): Effect.Effect<HttpServerResponse.HttpServerResponse> => {
   const { client, versions } = cluster
-  const { endpoint, service: { service: { name: service } } } = target
-  const [{ isReadOnly, rpc }, { access, headers }] = [endpoint, posted]
+  const { endpoint, endpoint: { isReadOnly, rpc }, service: { service: { name: service } } } = target
+  const { access, headers } = posted
   const mayBeTakenElsewhere = () => mayOthersTake(cluster, target)
   const payload = Result.flatMap(jsonOf(target, posted), (json) => payloadFor(target, json, mayBeTakenElsewhere))
   if (Result.isFailure(payload)) return Effect.succeed(ProblemDetails.toResponse(payload.failure))
-  const asked = {
+  const caller = callerOf(rpc, access, headers)
+  const asked: Procedure = {
     service,
     procedure: rpc._tag,
     payload: payload.success,
-    ...routingOf(rpc),
-    ...callerOf(rpc, access, headers),
+    bucketOf: routingOf(rpc)?.bucketOf,
+    guest: caller.guest,
+    headers: caller.headers,
   }
   /** `problem` is what this node has against the payload. */
   const ask = (problem?: string) =>
