@@ -1,6 +1,6 @@
 /** When the search of actors raises an alarm about endless work or an invariant at rest, and when it gives up. */
 import { expect, it } from "@effect/vitest"
-import { Clock, Effect, Result, Schema } from "effect"
+import { Clock, Effect, Random, Result, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { Actor, Invariant, Job, ReplicatedService, Table } from "../../../src/mod.ts"
 import { settle } from "../../../src/testing/stories/search/rest.ts"
@@ -19,7 +19,12 @@ type Self = Actor.Self<typeof Debt, typeof State.Type>
 
 const Poll = Job.make("Poll", { payload: Schema.Finite, success: Schema.Boolean, run: () => Effect.succeed(true) })
 const Doomed = Job.make("Doomed", { payload: Schema.Null, run: () => Effect.void })
+const Echo = Job.make("Echo", { payload: Schema.Null, run: () => Effect.void })
+const Draw = Job.make("Draw", { payload: Schema.Null, run: () => Effect.void })
+const isLucky = Effect.map(Random.next, (drawn) => drawn < 1e-6)
 const standIns = [
+  Job.standIn(Echo, () => Effect.void),
+  Job.standIn(Draw, () => Effect.flatMap(isLucky, (wins) => wins ? Effect.void : Effect.fail("no"))),
   Job.standIn(
     Poll,
     (dateMs) => Effect.map(Effect.delay(Clock.currentTimeMillis, "2 seconds"), (nowMs) => nowMs >= dateMs),
@@ -31,6 +36,8 @@ const change = (debt: Self, owed: number, paid: number) =>
   Effect.asVoid(debt.update((state) => ({ owed: state.owed + owed, paid: state.paid + paid })))
 
 const forgive = (debt: Self) => Effect.asVoid(debt.set({ owed: 0, paid: 0 }))
+
+const forgiveIf = (debt: Self, condition: Effect.Effect<boolean>) => Effect.when(forgive(debt), condition)
 
 const parts = {
   again: (debt: Self) => Debt.send(debt.key).Step(),
@@ -46,6 +53,16 @@ const parts = {
   pollBriefly: (debt: Self) => Effect.flatMap(debt.date, (dateMs) => Poll.enqueue(dateMs + 10_000)),
   pollLong: (debt: Self) => Effect.flatMap(debt.date, (dateMs) => Poll.enqueue(dateMs + 86_400_000)),
   doom: () => Doomed.enqueue(null),
+  hourly: (debt: Self) => debt.timer("tick", { every: "1 hour" }).Step(),
+  quarterly: (debt: Self) => debt.timer("tick", { every: "91 days" }).Step(),
+  forgiveAt5000: (debt: Self) => Effect.flatMap(debt.state, ({ paid }) => paid === 5000 ? forgive(debt) : Effect.void),
+  forgiveAt7: (debt: Self) =>
+    forgiveIf(debt, Effect.map(Clock.currentTimeMillis, (nowMs) => new Date(nowMs).getUTCHours() === 7)),
+  forgiveByLuck: (debt: Self) => forgiveIf(debt, isLucky),
+  forgiveBehindMany: (debt: Self) =>
+    Effect.andThen(Effect.replicateEffect(Debt.send(debt.key).Step(), 250), Debt.send(debt.key).Forgive()),
+  echo: () => Echo.enqueue(null),
+  draw: () => Draw.enqueue(null),
 }
 type Parts = ReadonlyArray<keyof typeof parts>
 
@@ -58,7 +75,7 @@ const rulesOf = (owed: number, first: Parts, then: Parts) => {
   const Server = Actor.implement(Debt, {
     state: State,
     initial: { owed: 0, paid: 0 },
-    uses: [Poll, Doomed],
+    uses: [Poll, Doomed, Draw, Echo],
     handlers: {
       Owe: (_, debt) => Effect.andThen(change(debt, owed, 0), all(first, debt)),
       Step: (_, debt) => Effect.flatMap(debt.state, ({ owed, paid }) => owed === paid ? Effect.void : all(then, debt)),
@@ -66,6 +83,8 @@ const rulesOf = (owed: number, first: Parts, then: Parts) => {
       Nothing: () => Effect.void,
     },
     onResult: {
+      Echo: () => Echo.enqueue(null),
+      Draw: ({ result }, debt) => Result.isSuccess(result) ? forgive(debt) : Draw.enqueue(null),
       Poll: ({ payload, result }, debt) => Result.getOrElse(result, () => true) ? forgive(debt) : Poll.enqueue(payload),
     },
   })
@@ -88,8 +107,12 @@ const outcomeOf = (rules: Rules, call: Call): string => {
 
 it.each<[string, string, number, Parts, Parts]>([
   ["a loop that changes nothing, beside a large number", "endless", 9000, ["again"], ["again"]],
+  ["a job whose result enqueues it again", "endless", 1, ["echo"], []],
   ["a loop that doubles its messages", "endless", 1, ["again"], ["again", "again"]],
-  ["a loop that only counts", "endless", -1, ["again"], ["pay", "again"]],
+  ["a loop that counts up to a number in its code", "not judged", -1, ["again"], ["pay", "forgiveAt5000", "again"]],
+  ["a loop that ends by luck", "not judged", 1, ["again"], ["forgiveByLuck", "again"]],
+  ["a loop of jobs that ends by luck", "not judged", 1, ["draw"], []],
+  ["a loop that a message far back in its lane ends", "not judged", 1, ["forgiveBehindMany"], ["again"]],
   ["a loop that counts up to a large number", "not judged", 9000, ["again"], ["pay", "again"]],
   ["a loop that counts down", "not judged", 9000, ["again"], ["reduce", "again"]],
   ["a loop that a timer ends", "not judged", 1, ["again", "forgiveIn3Years"], ["again"]],
@@ -98,7 +121,10 @@ it.each<[string, string, number, Parts, Parts]>([
   ["a job that polls for a day", "not judged", 1, ["pollLong"], []],
   ["a job that is set aside", "not judged", 1, ["doom"], []],
   ["a timer that changes nothing", "rest", 1, ["tick"], []],
-  ["a timer that only counts", "rest", -1, ["tick"], ["pay"]],
+  ["a timer that counts up to a number in its code", "not judged", -1, ["tick"], ["pay", "forgiveAt5000"]],
+  ["a timer that has only counted for twenty years", "rest", -1, ["quarterly"], ["pay"]],
+  ["a timer that acts only at 7 o'clock", "holds", 1, ["hourly"], ["forgiveAt7"]],
+  ["a timer that acts by luck", "not judged", 1, ["tick"], ["forgiveByLuck"]],
   ["a timer that counts up to a large number", "not judged", 9000, ["tick"], ["pay"]],
   ["a timer that counts down", "not judged", 9000, ["tick"], ["reduce"]],
   ["a timer in three years behind a daily one", "holds", 1, ["tick", "forgiveIn3Years"], []],

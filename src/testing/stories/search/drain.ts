@@ -5,13 +5,12 @@
  */
 import { Duration } from "effect"
 import { counted } from "../../../internal/counted.ts"
-import { leavesOf } from "../../campaign/services/randomCalls.ts"
 import type { Dice } from "../../faults/Dice.ts"
 import { kindOf, type Step } from "../Step.ts"
 import type { Waiting } from "../world/Contents.ts"
 import { dateOf, firing, nextTimers, type Rules } from "../world/Rules.ts"
 import { contents, pathTo, type Reached, type World } from "../world/World.ts"
-import { onlyCounts, repeats } from "./circles.ts"
+import { hasDrawn, haveAllRun, onlyCounts, repeats } from "./circles.ts"
 
 /** How long to wait for rest. */
 export interface Patience {
@@ -23,7 +22,7 @@ export interface Patience {
   readonly isTrial: boolean
 }
 
-export const fullPatience: Patience = { steps: 1000, timers: 1000, isTrial: false }
+export const fullPatience: Patience = { steps: 1000, timers: 1500, isTrial: false }
 
 /** A job that keeps failing is given up after so many attempts. */
 const maxAttempts = 5
@@ -32,7 +31,7 @@ const maxAttempts = 5
 export const shownSteps = 6
 
 /** Whatever waits for a date is taken to have seen it after twenty years. */
-const leapMs = Duration.toMillis("7305 days")
+export const leapMs: number = Duration.toMillis("7305 days")
 
 const isWork = ({ entry: { kind } }: Waiting): boolean => kind === "message" || kind === "job"
 
@@ -85,14 +84,13 @@ const outlastsTimers = (rules: Rules, from: World, dice: Dice, steps: number): b
   return world !== undefined && !isQuiet(work(rules, world, dice, steps))
 }
 
-/** A loop may wait for a value that no drawn result has had. */
-const hasDrawnValue = ({ last: { event } }: Reached): boolean =>
-  event._tag === "Ended" && event.isDrawn && leavesOf(JSON.parse(event.ending.result)).length > 0
-
-/** Whether the work since `from` has led nowhere after `middle`. Jobs that sleep may repeat for ever, as timers may. */
-const isCircle = (from: World, middle: World, last: World): boolean =>
-  last.nowMs === middle.nowMs && !pathTo(last, middle.depth).some(hasDrawnValue) &&
-  pathTo(middle, from.depth).some((earlier) => repeats(earlier, last) || onlyCounts(earlier, last))
+/**
+ * Whether one of the `earlier` worlds has come back, although all its work has run, and neither time nor chance has had a
+ * part since `middle`. A counter is no circle, since its handler may stop at any number.
+ */
+const isCircle = (rules: Rules, earlier: ReadonlyArray<World>, middle: World, last: World): boolean =>
+  last.nowMs === middle.nowMs && !hasDrawn(rules, middle, last) &&
+  earlier.some((one) => repeats(one, last) && haveAllRun(contents(one).waiting.filter(isWork), one, last))
 
 const namesIn = (worlds: ReadonlyArray<Reached>): string => {
   const names = worlds.flatMap(({ last: { step } }) => {
@@ -124,12 +122,15 @@ export const drain = (rules: Rules, from: World, dice: Dice, { isTrial, steps }:
     last = work(rules, middle, dice, round)
   }
   if (isOver(middle, last)) return last
-  if (isTrial || (isCircle(from, middle, last) && outlastsTimers(rules, last, dice, round))) {
+  const earlier = pathTo(middle, from.depth)
+  if (isTrial || (isCircle(rules, earlier, middle, last) && outlastsTimers(rules, last, dice, round))) {
     return endless(from, middle, last)
   }
   const names = namesIn(pathTo(last, middle.depth))
-  rules.unjudged.add(
-    `whether ${names} would come to an end, and what holds then; the search gave up after ${counted(steps, "step")}`,
-  )
+  const hint = earlier.some((one) => onlyCounts(one, last) && !repeats(one, last))
+    ? ". Only counters were still growing, so look for an endless loop, or bound them with an invariant"
+    : ""
+  const limit = `the search gave up after ${counted(steps, "step")}`
+  rules.unjudged.add(`whether ${names} would come to an end, and what holds then; ${limit}${hint}`)
   return last
 }

@@ -5,13 +5,13 @@
  */
 import * as Outbox from "../../../actors/Outbox.ts"
 import { Dice } from "../../faults/Dice.ts"
-import type { Story } from "../Step.ts"
+import { nameOf, type Story } from "../Step.ts"
 import { Chance } from "../world/Chance.ts"
-import { contentsOf, keysOf, placeOfWaiting } from "../world/Contents.ts"
+import { contentsOf, keysOf, type Waiting } from "../world/Contents.ts"
 import { firing, nextTimers, type Rules } from "../world/Rules.ts"
 import { contents, pathTo, type Problem, type Reached, type World } from "../world/World.ts"
-import { onlyCounts, repeats } from "./circles.ts"
-import { drain, fullPatience, isQuiet, leap, type Patience, timersOf } from "./drain.ts"
+import { hasDrawn, haveAllRun, onlyAges, onlyCounts } from "./circles.ts"
+import { drain, fullPatience, isQuiet, leap, leapMs, type Patience, timersOf } from "./drain.ts"
 
 /** How many timers fire if the invariants hold meanwhile. */
 const usualTimers = 6
@@ -19,11 +19,8 @@ const usualTimers = 6
 /** Many years pass after so many timers. */
 const timersBeforeLeap = 30
 
-/** If so many timers in a row lead back to the same state, later ones are taken to do the same. */
-const maxIdleTimers = 40
-
-/** The longest of the other waits between two timers: 30 days. */
-const maxWaitMs = 30 * 24 * 3_600_000
+/** The longest of the other waits between two timers. With 30 days and 61 minutes, they fire at every time of day. */
+const maxWaitMs = (30 * 24 * 60 + 61) * 60_000
 
 /** A plain service has no timers to show. Its due rows run whenever time passes. */
 const mayHaveDueRows = ({ versions }: World): boolean =>
@@ -50,17 +47,20 @@ const fireNext = (rules: Rules, world: World, fired: number): World | undefined 
 const waitsForOperator = (world: World): boolean =>
   contents(world).waiting.some(({ entry }) => entry.kind === "failed" && Outbox.isOfJob(entry))
 
-/** Whether no timer of an earlier world still waits. */
-const haveAllFired = (earlier: World, later: World): boolean => {
-  const left = new Set(timersOf(later).map(placeOfWaiting))
-  return !timersOf(earlier).some((timer) => left.has(placeOfWaiting(timer)))
+/** Whether a timer has fired as often as it would in all the years that the search waits for. */
+const hasRunForYears = (world: World, { entry: { everyMs, name }, from }: Waiting): boolean => {
+  const isItsTick = ({ last: { event } }: Reached) =>
+    event._tag === "Delivered" && event.waiting.entry.name === name && nameOf(event.waiting.from) === nameOf(from)
+  return everyMs !== undefined && everyMs * pathTo(world).filter(isItsTick).length >= leapMs
 }
 
-/** Whether the timers lead nowhere. `broken` has the world before each of them. Counters count only at the limit. */
-const areIdle = (broken: ReadonlyArray<World>, last: World, isAtLimit: boolean): boolean => {
-  const isAlike = (earlier: World) => repeats(earlier, last) || (isAtLimit && onlyCounts(earlier, last))
-  const candidates = broken.slice(isAtLimit ? 0 : -2 * maxIdleTimers, -maxIdleTimers)
-  return candidates.some((earlier) => isAlike(earlier) && haveAllFired(earlier, last))
+/** Whether the later half of the timers has led nowhere. `broken` has the world before each timer. */
+const areIdle = (rules: Rules, broken: ReadonlyArray<World>, last: World): boolean => {
+  const candidates = broken.slice(0, broken.length / 2)
+  const middle = candidates.at(-1)
+  if (middle === undefined || hasDrawn(rules, middle, last)) return false
+  const isAlike = timersOf(last).every((timer) => hasRunForYears(last, timer)) ? onlyCounts : onlyAges
+  return haveAllRun(timersOf(middle), middle, last) && candidates.some((earlier) => isAlike(earlier, last))
 }
 
 const isOfSingleTimer = ({ last: { event, step } }: Reached): boolean =>
@@ -98,9 +98,11 @@ export const settle = (rules: Rules, from: World, patience: Patience = fullPatie
     if (isStill || (problem === undefined && fired >= usualTimers)) return judged
     broken = problem === undefined ? [] : [...broken.filter((one) => one.problem?.name === problem.name), judged]
     const isAtLimit = fired >= patience.timers
-    if ((isAtLimit && patience.isTrial) || areIdle(broken, world, isAtLimit)) return endOfStory(broken) ?? world
     const next = isAtLimit ? undefined : fireNext(rules, world, fired)
-    if (next === undefined) return problem ? giveUp(rules, world, problem, "the search gave up on its timers") : world
+    if (next === undefined) {
+      if (patience.isTrial || areIdle(rules, broken, world)) return endOfStory(broken) ?? world
+      return problem ? giveUp(rules, world, problem, "the search gave up on its timers") : world
+    }
     world = drain(rules, next, dice, patience)
   }
   return world

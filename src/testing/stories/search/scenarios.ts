@@ -47,7 +47,7 @@ const playWith = (rules: Rules, scenario: Scenarios[string], seed: number): Play
   let world = rules.start(seed)
   let refusal: string | undefined
   const outcome = runAlone(scenario, {
-    seed,
+    chance: new Chance(seed),
     nowMs: () => world.nowMs,
     sleepUntil: (dateMs) => world = sleep(rules, world, dateMs, dice),
     answer: ([{ call, context }]) => {

@@ -12,8 +12,14 @@ import type { Any, Body, Call } from "../../../replicated/machine/service/Servic
 export class Chance implements Random.Random {
   /** Whether a number was drawn since the last `reset`. */
   hasDrawn = false
+  /** Whether one was drawn from `Random`, which may decide what code does. `Entropy` only gives ids. */
+  hasUsedRandom = false
+  readonly #random: Random.Random = {
+    nextDoubleUnsafe: () => this.#asRandom().nextDoubleUnsafe(),
+    nextIntUnsafe: () => this.#asRandom().nextIntUnsafe(),
+  }
   /** Provides it as `Random` and as `Entropy`. */
-  readonly context: Context.Context<never> = Context.add(Context.make(Random.Random, this), Entropy, this)
+  readonly context: Context.Context<never> = Context.add(Context.make(Random.Random, this.#random), Entropy, this)
   readonly #numbers = new SeededRandom()
   #seed: number
 
@@ -25,6 +31,7 @@ export class Chance implements Random.Random {
   reset(seed: number = this.#seed): void {
     this.#seed = seed
     this.hasDrawn = false
+    this.hasUsedRandom = false
   }
 
   nextDoubleUnsafe(): number {
@@ -48,6 +55,11 @@ export class Chance implements Random.Random {
           return Effect.provideContext(effectOf(handle(state, payload, call)), this.context)
         }),
     )
+  }
+
+  #asRandom(): this {
+    this.hasUsedRandom = true
+    return this
   }
 }
 

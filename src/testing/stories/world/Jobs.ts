@@ -15,9 +15,10 @@ import { type Leaf, leavesOf, mapLeaves } from "../../campaign/services/randomCa
 import { foldValue } from "../../search/Digest.ts"
 import type { Program } from "../Program.ts"
 import { type Outcome, runAlone } from "./alone.ts"
+import { Chance } from "./Chance.ts"
 import { fieldOf, idOfJob, type Waiting } from "./Contents.ts"
 import { admit, type Admitted, type Catalog } from "./requests.ts"
-import type { Attempt } from "./World.ts"
+import type { Attempt, Event } from "./World.ts"
 
 /** The next thing that an attempt does, and the date until which it sleeps before that. */
 export type Next = Action & { readonly dateMs: number }
@@ -93,10 +94,14 @@ interface Kind {
 export class Jobs {
   /** The jobs without a stand-in whose own code has decided a step. */
   readonly followed: Set<string> = new Set()
+  /** The jobs whose own code has run, although no stand-in has asked for that. */
+  readonly unasked: Set<string> = new Set()
   /** Why the search could not follow a job to its end, by its name. */
   readonly gaps: Map<string, Extract<Next, { readonly why: string }>> = new Map()
   readonly #kinds: ReadonlyMap<string, Kind>
   readonly #catalog: Catalog
+  /** The jobs whose code has drawn a random number. */
+  readonly #drawing = new Set<string>()
   readonly #nexts = new Map<string, Next>()
   readonly #results = new Map<string, ReadonlyArray<Schema.Json>>()
 
@@ -122,6 +127,11 @@ export class Jobs {
 
   hasStandIn(job: Waiting): boolean {
     return this.#kindOf(job).hasStandIn
+  }
+
+  /** Whether a job could as well have ended with another value. */
+  isRandom({ ending, isDrawn, job }: Extract<Event, { readonly _tag: "Ended" }>): boolean {
+    return isDrawn ? leavesOf(JSON.parse(ending.result)).length > 0 : this.#drawing.has(job.entry.procedure)
   }
 
   /** `nowMs` counts only if the attempt has made no call yet. */
@@ -152,7 +162,7 @@ export class Jobs {
   }
 
   #run(job: Waiting, { answers, number }: Attempt, beganMs: number): Next {
-    const { isRecorded, run, work } = this.#kindOf(job)
+    const { hasStandIn, isRecorded, run, work } = this.#kindOf(job)
     const atOnce = (action: Action): Next => ({ ...action, dateMs: beganMs })
     if (run === undefined) {
       return atOnce(isRecorded ? { _tag: "Recorded" } : { _tag: "Outside", why: "it has no stand-in" })
@@ -160,14 +170,16 @@ export class Jobs {
     if (answers.length >= maxCalls) {
       return atOnce({ _tag: "Unsupported", why: `an attempt makes ${maxCalls} calls or more` })
     }
+    if (!hasStandIn) this.unasked.add(work.name)
     const id = idOfJob(job)
     const left = [...answers]
     let nowMs = beganMs
     let sleptMs = 0
     let asked: ReadonlyArray<Admitted | string> | undefined
     const code = Effect.flatMap(work.payloads().decode(job.payload), (payload) => run(payload, { id, attempt: number }))
+    const chance = new Chance(foldValue(number, id))
     const outcome = runAlone(code, {
-      seed: foldValue(number, id),
+      chance,
       nowMs: () => nowMs,
       sleepUntil: (dateMs) => {
         sleptMs += Math.max(0, dateMs - nowMs)
@@ -180,6 +192,7 @@ export class Jobs {
         return answer
       },
     })
+    if (chance.hasUsedRandom) this.#drawing.add(work.name)
     const action = asked === undefined
       ? this.#endOf(job, outcome, answers.at(-1)?.exit._tag === "Failure")
       : asking(asked)

@@ -224,7 +224,7 @@ export class Rules {
         : [...cancelled, ...this.#cancelledSince(before, { attempts, versions })],
       remembered,
       depth: before.depth + 1,
-      last: { before, step, event, seed },
+      last: { before, step, event, seed, hasUsedRandom: this.#chance.hasUsedRandom },
       problem,
     }
   }

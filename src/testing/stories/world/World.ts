@@ -88,6 +88,7 @@ export interface Move {
   readonly event: Event
   /** The seed of the random numbers of its handlers. */
   readonly seed: number
+  readonly hasUsedRandom: boolean
 }
 
 export interface World {

@@ -27,7 +27,7 @@ export interface Reply {
 
 /** What the code sees of the world. */
 export interface Host {
-  readonly seed: number
+  readonly chance: Chance
   readonly nowMs: () => number
   /** Lets time pass while all fibers sleep. */
   readonly sleepUntil: (dateMs: number) => void
@@ -135,7 +135,7 @@ export const runAlone = (
   const end = (first: Outcome) => Effect.andThen(Effect.sync(() => outcome ??= first), Effect.never)
   const loop = new Loop(host)
   const identities = new Chance()
-  const context = new Chance(host.seed).context.pipe(
+  const context = host.chance.context.pipe(
     Context.add(ReplicatedClient, clientOf(loop, end)),
     Context.add(Scheduler.Scheduler, loop),
     Context.add(Clock.Clock, loop.clock),
