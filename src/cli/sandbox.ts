@@ -15,7 +15,18 @@ import { printNotice } from "./output.ts"
 import * as Self from "./self.ts"
 
 /** What a sandbox may not do. */
-export const denied = ["net", "write", "run", "ffi"]
+const denied = ["net", "write", "run", "ffi"]
+
+/** The flags of such a worker. Deno downloads a module although the network is denied. */
+export const sandboxFlags: ReadonlyArray<string> = [...denied.map((name) => `--deny-${name}`), "--cached-only"]
+
+/** Deno keeps these stores on the disk, and asks for no permission. */
+const closeStores = (): void => {
+  const Deno: object = Reflect.get(globalThis, "Deno")
+  for (const [host, name] of [[globalThis, "localStorage"], [globalThis, "caches"], [Deno, "openKv"]] as const) {
+    Reflect.deleteProperty(host, name)
+  }
+}
 
 /** Whether this process is such a worker. */
 export const isSandboxed = (): boolean =>
@@ -27,6 +38,7 @@ const refuseExit = (): never => {
 
 /** In a sandbox, what was denied may throw from any callback, and the program may want to give up over that. */
 const contained = <A, E, R>(worker: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> => {
+  closeStores()
   process.on("uncaughtException", () => {})
   return Effect.ensuring(worker, Effect.sync(guardExits(refuseExit)))
 }
@@ -57,7 +69,7 @@ export const withSandbox = Effect.fnUntraced(
       tested?.workload === undefined && program.services.some(({ name }) => name === tested?.service.name)
     )
     const names = new Set(own.map(({ name }) => name))
-    const sandbox = yield* workers(usual.size, denied.map((name) => `--deny-${name}`))
+    const sandbox = yield* workers(usual.size, sandboxFlags)
     const giveUp = Effect.fnUntraced(function* (problem: string) {
       if (names.size === 0) return
       names.clear()

@@ -15,7 +15,7 @@ import { jobsOf, problemWithProgram, type Program } from "../../testing/stories/
 import { Extensions } from "../Extensions.ts"
 import { printNotice } from "../output.ts"
 import { write } from "../pipes.ts"
-import { denied } from "../sandbox.ts"
+import { sandboxFlags } from "../sandbox.ts"
 import * as Self from "../self.ts"
 import { type Chosen, Contradiction, traced } from "../simulate.ts"
 import { type ActorsJob, maxTurnMs, Searched, Stuck, Told } from "./actorsWorker.ts"
@@ -41,15 +41,14 @@ interface Mode {
   readonly followsJobs: boolean
 }
 
-const sandbox = denied.map((name) => `--deny-${name}`)
 const plain: Mode = { flags: [], followsJobs: false }
 
 /** The modes to try in turn. A job's code may end or block its worker, and a program may need more than a sandbox just to load. */
 const modesOf = (program: Program): ReadonlyArray<Mode> => {
   if (process.versions.deno === undefined) return [plain]
   const hasOwnCode = jobsOf(program).size > (program.standIns ?? []).length
-  const following = hasOwnCode ? [{ flags: sandbox, followsJobs: true }] : []
-  return [...following, { flags: sandbox, followsJobs: false }, plain]
+  const following = hasOwnCode ? [{ flags: sandboxFlags, followsJobs: true }] : []
+  return [...following, { flags: sandboxFlags, followsJobs: false }, plain]
 }
 
 const start = ({ flags }: Mode) => {

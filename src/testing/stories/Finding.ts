@@ -12,7 +12,7 @@ import { replay } from "./search/rest.ts"
 import { shrink } from "./search/shrink.ts"
 import { importsOf, recordedStoryOf, testOf } from "./telling/test.ts"
 import { traceOf } from "./telling/trace.ts"
-import { statesInWords, storyInWords } from "./telling/words.ts"
+import { followedInWords, statesInWords, storyInWords } from "./telling/words.ts"
 import { Rules, trapped } from "./world/Rules.ts"
 import { pathTo, type World } from "./world/World.ts"
 
@@ -76,7 +76,7 @@ export const findingOf = Effect.fnUntraced(
       story: storyInWords(world),
       notes: world.depth === 0
         ? ["It is so before any call."]
-        : [...notesOnJobs(world), noteOnCluster(world, difference)],
+        : [...followedInWords(rules.jobs.unasked), ...notesOnJobs(world), noteOnCluster(world, difference)],
       states: statesInWords(world),
       test: testOf(rules, world, problem, module),
       imports: importsOf(rules),

@@ -6,7 +6,7 @@
 import { counted } from "../../../internal/counted.ts"
 import type { Services } from "../../../serve/services.ts"
 import { kindOf } from "../Step.ts"
-import { callInWords } from "../telling/words.ts"
+import { callInWords, followedInWords } from "../telling/words.ts"
 import { isOfActors } from "../world/requests.ts"
 import type { Rules } from "../world/Rules.ts"
 import { contents, type Reached } from "../world/World.ts"
@@ -78,6 +78,9 @@ export class Gaps {
       ...ofJobs,
       ...unjudged,
     ]
-    return texts.map((text) => ["notJudged", `actors: ${text}`])
+    return [
+      ...followedInWords(jobs.unasked).map((text): Line => ["searched", `  ${text}`]),
+      ...texts.map((text): Line => ["notJudged", `actors: ${text}`]),
+    ]
   }
 }

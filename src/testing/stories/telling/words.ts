@@ -193,3 +193,10 @@ export const statesInWords = (world: World): ReadonlyArray<string> =>
   contents(world).rows.map(({ actor, json, table }) =>
     `${actorInWords(actor)}${table === states ? "" : `, in ${table}`}: ${words(json)}`
   )
+
+/** Says which jobs' own code has run although nobody has asked for that. Nothing if none has. */
+export const followedInWords = (jobs: ReadonlySet<string>): ReadonlyArray<string> =>
+  jobs.size === 0 ? [] : [
+    `For lack of a stand-in, the search has run the code of ${[...jobs].sort().join(", ")} up to its first promise.`,
+    "That was in a sandbox, which can read files, but cannot write any, use the network or start a process.",
+  ]
