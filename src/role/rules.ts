@@ -22,6 +22,14 @@ export type Written<Rules, State, F extends Fields, Own> = {
     : Rules[Name]
 }
 
+/**
+ * The option `rules` for a program in which the rules are a type parameter, so that nothing fits `Written`. It still names
+ * that type, or the compiler would try it first for `() => ({ … })`, and those rules would never see the fields.
+ */
+export interface GenericRules<Rules, State, F extends Fields, Own> {
+  readonly rules?: (original: Rules) => Partial<Rules> | Written<Rules, State, F, Own>
+}
+
 type Keeps<Result, S, Next> = [Result] extends [S] ? Next
   : [Result] extends [Effect.Effect<S, never, infer Needs>] ? Effect.Effect<Next, never, Needs>
   : [Result] extends [Generator<infer Yields, S, unknown>] ? Generator<Yields, Next, unknown>

@@ -52,7 +52,15 @@ const mistakes: ReadonlyArray<readonly [code: string, at: string, words: string]
   ],
 ]
 
+/** The compiler treats a state that is written in place, and rules without a parameter, differently. */
+const inPlace = "{ fields: { count: Schema.Int }, initial: { count: 0 } }"
+const counting = "rules: () => ({ *spread({ count }) { count satisfies number } })"
+
 const correct = [
+  ...["MultiPaxos", "Raft"].map((it) => `${it}.variant({ name, state: ${inPlace}, ${counting} })`),
+  `Paxos.variant({ name, state: { Proposer: ${inPlace} }, ${counting} })`,
+  `Raft.variant({ name, state: ${inPlace}, ${counting}, on: { Append: (state, it, context, { rules }) => OrderedLog.append(state, it, context, rules) } })`,
+  "const adding = <R>(it: LogParts.Changeable<Raft.RaftState, never, R>, rules: RuleChange<R>) => it.variant({ ...added, rules })",
   ...["MultiPaxos", "Raft"].map((it) => `${it}.variant({ ...added, ${relaying}, on: { Relay: Role.ignore } })`),
   `Paxos.variant({ name, messages: [Relay], ${relaying}, on: { Acceptor: { Relay: Role.ignore } } })`,
   "Raft.variant({ name, state, rules: () => ({ wouldVote: ({ count }) => count > 0 }) })",

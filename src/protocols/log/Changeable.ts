@@ -8,7 +8,7 @@ import type { AddedFields, AddedMessages, Explained } from "../../role/explained
 import type * as Message from "../../role/Message.ts"
 import { knownOptions, throwFirst, unknownOptions } from "../../role/mistakes.ts"
 import type { Fields, Role } from "../../role/Role.ts"
-import type { Keeping, Written } from "../../role/rules.ts"
+import type { GenericRules, Keeping, Written } from "../../role/rules.ts"
 import type { Additions, Extended, NoAdditions, Overrides, RuleChange, TimerOverrides } from "../../role/variants.ts"
 import { changeRole, changeRules, differences } from "../../role/variants.ts"
 import { type LogClaims, namesOfLog } from "../Claims.ts"
@@ -67,7 +67,8 @@ export interface Changeable<State extends object, Receives extends Message.Any, 
     <F extends Fields = Record<never, never>, const Messages extends Kinds = readonly []>(
       changes:
         & Additions<F, Messages>
-        & NoInfer<Changes<Extended<State, F>, Receives | Message.Of<Messages>, Rules, Timer>>,
+        & NoInfer<Omit<Changes<Extended<State, F>, Receives | Message.Of<Messages>, Rules, Timer>, "rules">>
+        & NoInfer<GenericRules<Rules, LogState, F, Message.Of<Messages>>>,
     ): NoInfer<Changeable<Extended<State, F>, Receives | Message.Of<Messages>, Rules, Timer>>
     (changes: NoAdditions & Changes<State, Receives, Rules, Timer>): Changeable<State, Receives, Rules, Timer>
     // This one explains a mistake.

@@ -9,7 +9,7 @@ import type { AddedFields, AddedMessages, Explained } from "../../role/explained
 import type * as Message from "../../role/Message.ts"
 import { knownOptions, throwFirst, unknownNames, unknownOptions } from "../../role/mistakes.ts"
 import type { Fields } from "../../role/Role.ts"
-import type { Written } from "../../role/rules.ts"
+import type { GenericRules, Written } from "../../role/rules.ts"
 import type { Program } from "../../role/Step.ts"
 import type { Additions, Extended, NoAdditions, Overrides, RuleChange, TimerOverrides } from "../../role/variants.ts"
 import { changeRole, changeRules, differences } from "../../role/variants.ts"
@@ -130,7 +130,8 @@ export const variant: {
     changes:
       & Added<A, P, L, Messages>
       & NoInfer<
-        Changes<Extended<AcceptorState, A>, Extended<ProposerState, P>, Extended<LearnerState, L>, Message.Of<Messages>>
+        & Omit<ChangesWith<A, P, L, Message.Of<Messages>>, "rules">
+        & GenericRules<PaxosRules & Replication, ProposerState, P, Message.Of<Messages>>
       >,
   ): ConsensusProtocol.ConsensusProtocol
   (changes: NoAdditions & Changes): ConsensusProtocol.ConsensusProtocol
