@@ -20,9 +20,11 @@ import type { WriteSet } from "../../../replicated/machine/WriteSet.ts"
 import { Partitions } from "../../../partitions/contract.ts"
 import { Calls, type HandlerAnswer, keyOf, mismatchesOf } from "../services/audit/Calls.ts"
 import { Journal, type Read } from "../services/audit/Journal.ts"
+import { LiveAnswers, liveChecksOf } from "../services/audit/LiveAnswers.ts"
 import { checkOf, problemWith, requestOf } from "../services/audit/Replay.ts"
 import type { Suite } from "../services/Suite.ts"
 import type { Stage } from "../Subject.ts"
+import { History } from "./History.ts"
 import { Whole, type Write, writesOf } from "./Whole.ts"
 
 /** What the handlers of a batch have written, each with the range that their partition owned then. */
@@ -67,20 +69,22 @@ export const checksOf = (actor: string): ReadonlyArray<string> => [answerOf(acto
 
 export class Judge {
   readonly calls: Calls
+  readonly journal: Journal
+  readonly liveAnswers: LiveAnswers = new LiveAnswers()
   readonly whole: Whole = new Whole()
   readonly judged: Record<string, number> = {}
   /** For each partition, a machine that has installed its latest batch. */
   readonly #latest = new Map<number, StateMachine>()
   readonly #answers = { toCalls: new Array<HandlerAnswer>(), toReads: new Array<HandlerAnswer>() }
+  readonly #history = new History()
   readonly #suite: Suite
   readonly #stage: Stage
-  readonly #journal: Journal
 
   constructor(suite: Suite, stage: Stage, clock: Clock.Clock) {
     this.#suite = suite
     this.#stage = stage
-    this.#journal = new Journal(stage, clock, () => false)
-    this.calls = new Calls(this.#journal)
+    this.journal = new Journal(stage, clock, () => false)
+    this.calls = new Calls(this.journal)
     const ofActors = suite.services.filter(placementOf).flatMap(({ name }) => checksOf(name))
     for (const what of [...ofActors, ...suite.invariants.map(checkOf), ...suite.omitted]) this.judged[what] = 0
   }
@@ -93,7 +97,7 @@ export class Judge {
   /** The state machine of a partition's nodes. `onStep` hears of each call about a split, and of that split's target. */
   machineOf(number: number, onStep: (procedure: string, target: number) => void): typeof StateMachine {
     const [written, entries, positions] = [new Map<string, Writes>(), new Map<string, Call>(), new Array<number>()]
-    const journal = this.#journal
+    const journal = this.journal
     const Evaluator = noting((batch, writes) => {
       written.set(idOf(batch), writes)
       for (const entry of batch.entries) if (entry._tag === "Call") entries.set(requestOf(entry), entry)
@@ -113,13 +117,16 @@ export class Judge {
       }
       if (writeSet.services.some(({ service }) => service === Partitions.name)) this.#checkSplit(number, machine)
     }
-    const answered = (machine: StateMachine, [located, procedure, decoded]: Read["asked"], exit: Read["exit"]) => {
+    const answered = (machine: StateMachine, asked: Read["asked"], exit: Read["exit"]) => {
+      const [located, procedure, decoded] = asked
       const [service, payload] = [located.service.service.name, located.procedure.payload.encode(decoded)]
       const bucket = located.procedure.bucketOf?.(payload)
       if (bucket === undefined || !contains(rangeOf(machine), bucket)) return
       // The state of a replica is current until its partition's next batch.
       const position = positions[machine.batches] ?? journal.position
-      this.#answers.toReads.push({ key: keyOf(machine, { service, procedure, payload }), position, exit })
+      const key = keyOf(machine, { service, procedure, payload })
+      this.#answers.toReads.push({ key, position, exit })
+      this.#history.ran(key, { asked, atMs: journal.nowMs, exit, ordinal: machine.ordinal })
     }
     return class extends StateMachine {
       constructor(...[services, , ...rest]: ConstructorParameters<typeof StateMachine>) {
@@ -156,7 +163,9 @@ export class Judge {
     for (const sender of this.whole.crossings) this.#count(messageOf(sender))
     const machine = this.#latest.get(0) ?? violated("the first partition has no batch")
     const reads = this.#answers.toReads.sort((a, b) => a.position - b.position)
-    return mismatchesOf(machine, asked, this.#answers.toCalls, reads).map(({ what }) => what)
+    const live = this.#history.judge(this.liveAnswers, machine)
+    Object.assign(this.judged, liveChecksOf(this.#suite.followed, live.counts))
+    return [...mismatchesOf(machine, asked, this.#answers.toCalls, reads), ...live.wrong].map(({ what }) => what)
   }
 
   #take(number: number, machine: StateMachine, { services }: WriteSet, writes: Writes): void {
@@ -167,6 +176,8 @@ export class Judge {
     for (const { patch, service } of number === 0 ? services : []) {
       if (patch !== undefined && !compiled(service).placement) whole.change(compiled(service), { service, patch })
     }
+    const followed = this.#suite.followed.map(({ name }) => [name, whole.stateOf(compiled(name))] as const)
+    this.#history.reached(this.journal.position, new Map(followed))
     if (this.#latest.values().some(({ transactions }) => transactions.open.size > 0)) return
     for (const invariant of this.#suite.invariants) {
       const states = invariant.services.map(({ name }) => whole.stateOf(compiled(name)).value)

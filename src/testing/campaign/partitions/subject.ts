@@ -23,7 +23,8 @@ import { ignoringUndeclared } from "../claims.ts"
 import { drawResignEveryMs, startHandovers } from "../log/cluster.ts"
 import { FaultyTransport } from "../node/transports.ts"
 import { drawSlowRuns, RunCosts } from "../RunCosts.ts"
-import { ChosenProtocol, loadOf, workloadOf } from "../services/subject.ts"
+import { followOf } from "../services/liveQueries.ts"
+import { ChosenProtocol, loadOf, withLiveQueries, workloadOf } from "../services/subject.ts"
 import { ProgramUnderTest, type Suite, suiteOf } from "../services/Suite.ts"
 import { Clients, type Route, timeoutMs } from "../services/Workload.ts"
 import { drawNodeCountWithin } from "../sizes.ts"
@@ -147,7 +148,8 @@ const rushAt = (targets: PubSub.PubSub<Site.Site>, canaries: Canaries, dice: Dic
 
 const start = Effect.fnUntraced(function* ({ config, protocol, suite }: Day, stage: Stage) {
   const [dice, judge] = [new Dice(yield* Random.Random), new Judge(suite, stage, yield* Clock.Clock)]
-  const [[workload], canaries] = [yield* workloadOf(suite, stage), new Canaries(dice, stage.violated)]
+  const [workload, caller] = yield* workloadOf(suite, stage)
+  const canaries = new Canaries(dice, stage.violated)
   const { faultsEnded, reach, rushed, sites } = yield* deploy({ config, protocol, suite }, judge, stage)
   const portsOf = ({ nodes }: Site.Site) => nodes.map(Site.clientPortOf)
   const route = (): Route => ({
@@ -162,9 +164,10 @@ const start = Effect.fnUntraced(function* ({ config, protocol, suite }: Day, sta
   }
   const burst = () => Effect.replicateEffect(canaries.act, dice.oneOf(1, 1, 3), { concurrency: 3 })
   const act = (client: string) => suite.called.length > 0 && dice.isDrawn(1 / 2) ? workload.act(client) : burst()
-  const look = suite.called.length > 0 ? workload.look : act
+  const follow = followOf(suite, caller, judge)
+  const look = suite.called.length > 0 ? withLiveQueries(suite, workload, follow) : act
   const recording = judge.calls.recording.bind(judge.calls)
-  const load = loadOf({ act, look, recording }, config, hastyRoute, stage, (own) => own)
+  const load = loadOf({ act, follow, look, recording }, config, hastyRoute, stage, (own) => own)
   const clients = new Clients(route, stage)
   const working = [
     ...yield* Effect.forEach(load.callers, (caller) => Effect.forkScoped(caller)),
@@ -210,12 +213,13 @@ export const onPartitions = (subjects: ReadonlyArray<Subject>): Subject => {
     if (actors.length === 0 || refusals.length > 0) {
       const alone = suiteOf(CanaryServer, undefined, program)
       const omitted = [...alone.omitted, ...refusals.map((why) => `your actors in a split: ${why}`)]
-      return { ...alone, omitted, services: [], called: [], deployed: [] }
+      return { ...alone, omitted, services: [], called: [], followed: [], deployed: [] }
     }
     const { invariants, service, workload } = yield* pick(actors)
     const suite = suiteOf(service, workload, { ...program, invariants: [...program.invariants, ...invariants] })
     // A short campaign may never draw the other types.
-    return { ...suite, omitted: [...suite.omitted, ...actors.flatMap(({ service }) => checksOf(service.name))] }
+    const omitted = [...suite.omitted, ...actors.flatMap(({ service }) => checksOf(service.name))]
+    return { ...suite, followed: suite.followed.filter(placementOf), omitted }
   })
   return {
     name: "partitions",

@@ -104,6 +104,8 @@ export interface Suite {
   readonly services: Services
   /** The subject, and those of the others that do not come with Synod. */
   readonly called: Services
+  /** Those of them whose reads a client follows as live queries. Synod's own workloads do that themselves. */
+  readonly followed: Services
   readonly invariants: ReadonlyArray<Invariant>
   readonly standIns: ReadonlyArray<StandIn>
   /** `undefined` for random calls. */
@@ -146,9 +148,11 @@ export const suiteOf = (
   const deployed = [...services, ...including(program.services).filter(({ name }) => !byName.has(name))]
     .map(withoutWorkers)
   const skipped = new Set(workload === undefined ? services.flatMap(middlewareOf) : [])
+  const called = services.filter((service) => service === subject || !builtIn.includes(service))
   return {
     services: workload === undefined ? services.map(bypassed) : services,
-    called: services.filter((service) => service === subject || !builtIn.includes(service)),
+    called,
+    followed: isOwn || workload === undefined ? called : [],
     invariants: [...invariants].filter(({ isAtRest }) => isAtRest !== true),
     standIns: program.standIns ?? [],
     workload,
@@ -158,9 +162,6 @@ export const suiteOf = (
     omitted: [
       ...partsOf(application).map((part) => obstacle === undefined ? callFrom(part) : `${part}, because ${obstacle}`),
       ...invariants.values().filter(({ isAtRest }) => isAtRest === true).map(atRestInWords),
-      ...isOwn && workload !== undefined && services.flatMap(readsOf).length > 0
-        ? ["live queries, beside a workload"]
-        : [],
       ...services.filter(({ migrations = [] }) => migrations.length > 0)
         .map(({ name }) => `the migrations of ${name}, because a day begins without data: run preflight`),
       ...skipped.values().map((key) =>

@@ -57,7 +57,7 @@ import { Audit } from "./audit/Audit.ts"
 import { Calls } from "./audit/Calls.ts"
 import { Journal, writingTo } from "./audit/Journal.ts"
 import { LiveAnswers } from "./audit/LiveAnswers.ts"
-import { type Follow, followAtRandom } from "./liveQueries.ts"
+import { type Follow, followOf } from "./liveQueries.ts"
 import { drawSamples, RandomCaller, randomCalls, type Samples } from "./randomCalls.ts"
 import { SimulatedApplication } from "./SimulatedApplication.ts"
 import { needsCallers, partsOf, ProgramUnderTest, type Suite, suiteOf } from "./Suite.ts"
@@ -68,7 +68,7 @@ interface AuditedWorkload extends Pick<Workload, "act" | "look"> {
   readonly machine: typeof StateMachine
   /** Records the calls of a client under this name. */
   readonly recording: (own: ReplicatedClientService, client: string) => ReplicatedClientService
-  /** Opens live queries, whose answers the audit judges; `undefined` under a workload. */
+  /** Opens live queries, whose answers the audit judges; `undefined` if there is nothing to read. */
   readonly follow?: Follow | undefined
   /** Chooses the calls of the clients; `undefined` under a workload. */
   readonly caller: RandomCaller | undefined
@@ -83,6 +83,16 @@ export const workloadOf = (suite: Suite, stage: Stage): Effect.Effect<readonly [
       (caller, alone) => [randomCalls(caller), caller, alone],
     )
     : Effect.succeed([suite.workload(stage)])
+
+/** The last look of a day, with live queries. Random calls go on meanwhile, but a workload may expect to have ended. */
+export const withLiveQueries = (
+  { workload }: Suite,
+  { act, look }: Pick<Workload, "act" | "look">,
+  follow: Follow | undefined,
+): Workload["look"] =>
+  follow === undefined
+    ? look
+    : (client) => Effect.andThen(look(client), follow(client, workload === undefined ? act(client) : Effect.void))
 
 /** Begins a day. */
 const startAudited: (suite: Suite, stage: Stage) => Effect.Effect<AuditedWorkload> = Effect.fnUntraced(
@@ -104,10 +114,10 @@ const startAudited: (suite: Suite, stage: Stage) => Effect.Effect<AuditedWorkloa
     const journal = new Journal(stage, yield* Clock.Clock, explain)
     const calls = new Calls(journal)
     const liveAnswers = new LiveAnswers()
-    const follow = caller && followAtRandom(caller, journal, liveAnswers)
+    const follow = followOf(suite, caller, { calls, journal, liveAnswers })
     return {
       act,
-      look: follow === undefined ? look : (client) => Effect.andThen(look(client), follow(client, act(client))),
+      look: withLiveQueries(suite, { act, look }, follow),
       follow,
       caller,
       machine: writingTo(journal),

@@ -1,22 +1,23 @@
 /** What days do with a user's program besides calling it: they follow its reads, and stand in for its workers. */
 import { afterEach, expect, it, vi } from "@effect/vitest"
-import { Clock, Context, Effect, Random, Result, Schema } from "effect"
+import { Clock, Context, Effect, Layer, Random, Result, Schema } from "effect"
 import { Rpc, RpcGroup, RpcMiddleware } from "effect/rpc"
 import { Actor, Invariant, Job, type JobFailed, ReadOnly } from "@synod/synod"
 import { Extensions } from "../../../../src/cli/Extensions.ts"
 import { Subjects } from "../../../../src/cli/subjects.ts"
 import { ReadSet } from "../../../../src/replicated/machine/run/ReadSet.ts"
-import { Day, Plan, type Verdict, withNodeCount, WorkerPool } from "../../../../src/testing/campaign/mod.ts"
+import { Day, ofService, Plan, type Verdict, withNodeCount, WorkerPool } from "../../../../src/testing/campaign/mod.ts"
 
 afterEach(() => vi.restoreAllMocks())
 
+type Program = Omit<Extensions, "subjects"> & Partial<Extensions>
 type Outcome = { readonly judged: Verdict.Judged; readonly violations: ReadonlyArray<string> }
 
-/** Simulates days of the subject "board" on one node, until one fails or is the wanted one. Returns that day. */
+/** Simulates days of a subject on clusters of one node, until one fails or is the wanted one. Returns that day. */
 const firstDay = Effect.fnUntraced(
-  function* (program: Omit<Extensions, "subjects">, isWanted: (day: Outcome) => boolean) {
-    const subjects = yield* Effect.provideService(Subjects, Extensions, { ...program, subjects: [] })
-    const subject = yield* withNodeCount(yield* WorkerPool.find(subjects, "board"), 1)
+  function* (program: Program, isWanted: (day: Outcome) => boolean, name = "board") {
+    const subjects = yield* Effect.provideService(Subjects, Extensions, { subjects: [], ...program })
+    const subject = yield* withNodeCount(yield* WorkerPool.find(subjects, name), 1)
     for (let seed = 0; seed < 20; seed++) {
       const { judged = {}, violations } =
         (yield* Day.live(yield* Plan.plan(subject, seed, { durationMs: 3000 }))).verdict
@@ -71,6 +72,42 @@ it.effect("a node that forgets what a live query has read fails the day", () =>
       expect.stringMatching(/^a live query is wrong: c\d+ follows Board\.(Count|Mine).* but a fresh read gives/),
     ])
   }))
+
+const Guarded = BoardServer.provide(Layer.succeed(SignIn, (effect) => Effect.provideService(effect, Reader, true)))
+
+/** Its clients write, and read only the count. */
+const pinning = ofService(Guarded, {
+  workload: () => {
+    const board = Effect.map(Board.client, (client) => client())
+    const look = () => Effect.asVoid(Effect.flatMap(board, ({ Count }) => Count()))
+    const act = () => Effect.andThen(Effect.flatMap(board, ({ Pin }) => Pin()), look)
+    return { act, look, verdict: () => [] }
+  },
+})
+
+const elsewhere = [
+  ["beside a workload", { services: [Guarded], subjects: [pinning] }, "board", ["Count"]],
+  ["on partitions", { services: [BoardServer] }, "partitions", ["Count", "Age", "Lucky", "Mine"]],
+] as const
+
+it.effect.each(elsewhere)(
+  "live queries are compared with fresh reads %s",
+  ([, program, subject, reads]) =>
+    Effect.gen(function* () {
+      const { judged, violations } = yield* firstDay(program, hasJudged("a live query of Board.Count", 4), subject)
+      expect(violations).toEqual([])
+      for (const name of ["Count", "Age", "Lucky", "Mine"]) {
+        expect(judged[`a live query of Board.${name}`] !== 0, name).toBe(reads.some((read) => read === name))
+      }
+      const { finish } = ReadSet.prototype
+      vi.spyOn(ReadSet.prototype, "finish").mockImplementation(function (this: ReadSet, ...given) {
+        return new Map([...finish.apply(this, given)].filter(([{ service }]) => service.name !== "Board"))
+      })
+      expect((yield* firstDay(program, () => false, subject)).violations).toEqual([
+        expect.stringMatching(/^a live query is wrong: c\d+ follows Board\.(Count|Mine).* but a fresh read gives/),
+      ])
+    }),
+)
 
 const Poster = Actor.make("Board", { rpcs: RpcGroup.make(Rpc.make("Pin")) })
 

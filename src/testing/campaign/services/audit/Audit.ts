@@ -21,7 +21,7 @@ import type { ClientOperations, Stage } from "../../Subject.ts"
 import type { Judged } from "../../Verdict.ts"
 import { drawEnding, jobOf } from "../jobs.ts"
 import { type Leaf, leavesOf, mapLeaves, mayBeRefusal, RandomCaller, type Samples } from "../randomCalls.ts"
-import { readsOf, type Suite } from "../Suite.ts"
+import type { Suite } from "../Suite.ts"
 import { type Calls, type ClientCall, type HandlerAnswer, isSame, keyOf, mismatchesOf } from "./Calls.ts"
 import {
   afterTheDay,
@@ -36,7 +36,7 @@ import {
   unexplained,
 } from "./Failure.ts"
 import { type Applied, type Journal, type Read, withLate } from "./Journal.ts"
-import { type LiveAnswers, LiveJudge, liveQueryOf } from "./LiveAnswers.ts"
+import { type LiveAnswers, liveChecksOf, LiveJudge } from "./LiveAnswers.ts"
 import { checkOf, commits, dueWorkOf, type Program, Replay, requestOf, successOf, withoutSession } from "./Replay.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -254,7 +254,7 @@ export class Audit {
 
   /** What the audit has judged, and how often. */
   get judged(): Judged {
-    const { calls, samples, suite: { called, invariants } } = this.#evidence
+    const { calls, samples, suite: { called, followed, invariants } } = this.#evidence
     const expected = [
       ...invariants.map(checkOf),
       ...calls.all.some(({ procedure }) => procedure.transaction !== undefined) ? [commits] : [],
@@ -263,7 +263,6 @@ export class Audit {
       const definition = called.find(({ name }) => name === service.name)
       return definition === undefined ? [] : Object.entries(checksOf(definition, service, this.#counts))
     })
-    const ofLive = called.flatMap((service) => readsOf(service).map((read) => liveQueryOf(service.name, read)))
     const denied = Map.groupBy(calls.all.filter(isDenied), ({ procedure }) => nameOf(procedure))
     return {
       "an answer to a client, against the log and the handlers": this.#heard,
@@ -271,7 +270,7 @@ export class Audit {
       ...samples && { "a further call without a cluster": this.#madeAlone },
       ...Object.fromEntries(expected.map((what) => [what, this.#counts.get(what) ?? 0])),
       ...Object.fromEntries(ofServices),
-      ...samples && Object.fromEntries(ofLive.map((what) => [what, this.#live.counts.get(what) ?? 0])),
+      ...liveChecksOf(followed, this.#live.counts),
       ...Object.fromEntries(this.#guarded.values().map((name) => [`an answer of ${name} after its middleware`, 0])),
       ...Object.fromEntries(
         denied.entries().map(([name, all]) => [`nothing of ${name}, because middleware denied the call`, all.length]),
@@ -310,7 +309,7 @@ export class Audit {
     this.#compare(read, own, exit, atMs)
     const key = keyOf(this.#replay, read)
     this.#reads.push({ key, position, exit: own })
-    this.#live.ran(key, answered)
+    this.#live.ran(key, { ...answered, ordinal: this.#replay.ordinal })
   }
 
   #judgeLiveAnswers(position: number): void {

@@ -40,6 +40,8 @@ const isOfPrimaryKey = (error: unknown): boolean =>
 /** The calls of a day, in the order in which they began. */
 export class Calls {
   readonly all: Array<ClientCall> = []
+  /** The latest read of each procedure outside a transaction, be it a query or a live query. */
+  readonly latestReads: Map<string, Procedure> = new Map()
   readonly #journal: Journal
 
   constructor(journal: Journal) {
@@ -51,7 +53,12 @@ export class Calls {
     return {
       ...own,
       call: (procedure) => this.#note({ client, procedure, isRead: false }, own.call(procedure), (exit) => exit),
+      live: (procedure) => {
+        this.#noteRead(procedure)
+        return own.live(procedure)
+      },
       query: (procedure, consistency) => {
+        this.#noteRead(procedure)
         const answer = own.query(procedure, consistency)
         return consistency === "stale"
           ? answer
@@ -74,6 +81,10 @@ export class Calls {
 
   get #now(): LogTime {
     return { atMs: this.#journal.nowMs, position: this.#journal.position }
+  }
+
+  #noteRead(read: Procedure): void {
+    if (read.transaction === undefined) this.latestReads.set(`${read.service}.${read.procedure}`, read)
   }
 
   #note<A, E extends { readonly _tag: string }>(

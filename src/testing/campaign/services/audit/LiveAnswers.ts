@@ -6,19 +6,23 @@
  *
  * @module
  */
-import { Exit } from "effect"
 import { violated } from "../../../../internal/invariant.ts"
 import type * as messages from "../../../../replicated/wire/messages.ts"
+import type { Judged } from "../../Verdict.ts"
 import type { Input } from "../randomCalls.ts"
+import { readsOf, type Suite } from "../Suite.ts"
 import { isSame, keyOf } from "./Calls.ts"
 import { callInWords, exitInWords } from "./Failure.ts"
 import type { Read } from "./Journal.ts"
 import { type Replay, withoutSession } from "./Replay.ts"
 
+/** A read, and what its middleware provides. */
+export type Query = Pick<Input, "call" | "provided">
+
 /** What a live query showed once it had caught up. */
 export interface LiveAnswer {
   readonly client: string
-  readonly input: Input
+  readonly query: Query
   readonly shown: messages.Exit
   /** The positions of the log when the client began to wait, and when it looked. */
   readonly from: number
@@ -40,10 +44,16 @@ export class LiveAnswers {
 }
 
 /** The name of this check, as the report prints it. */
-export const liveQueryOf = (service: string, procedure: string): string => `a live query of ${service}.${procedure}`
+const liveQueryOf = (service: string, procedure: string): string => `a live query of ${service}.${procedure}`
+
+/** The checks of the live queries of some services, each with how often it has passed. */
+export const liveChecksOf = (services: Suite["called"], counts: ReadonlyMap<string, number>): Judged => {
+  const checks = services.flatMap((service) => readsOf(service).map((read) => liveQueryOf(service.name, read)))
+  return Object.fromEntries(checks.map((what) => [what, counts.get(what) ?? 0]))
+}
 
 /** A read at a node, with the ordinal that its random numbers depend on. */
-type Run = Read & { readonly ordinal: number }
+export type Run = Read & { readonly ordinal: number }
 
 /** Judges live answers while a replay goes through the log. */
 export class LiveJudge {
@@ -61,9 +71,9 @@ export class LiveJudge {
     this.#replay = replay
   }
 
-  /** Notes a read that a node has answered at the present position. */
-  ran(key: string, read: Read): void {
-    this.#runs.getOrInsert(key, []).push({ ...read, ordinal: this.#replay.ordinal })
+  /** Notes a read that a node has answered by the present position. */
+  ran(key: string, run: Run): void {
+    this.#runs.getOrInsert(key, []).push(run)
   }
 
   /** Call it at each position, after its reads. Returns the first wrong answer, if there is one. */
@@ -77,35 +87,30 @@ export class LiveJudge {
     if (this.#runsBehind(answer).findLast((run) => isSame(this.#readAgain(answer, run), answer.shown)) === undefined) {
       return false
     }
-    const check = liveQueryOf(answer.input.call.service, answer.input.call.procedure)
+    const check = liveQueryOf(answer.query.call.service, answer.query.call.procedure)
     this.counts.set(check, this.counts.getOrInsert(check, 0) + 1)
     return true
   }
 
-  #runsBehind({ input, shown }: LiveAnswer): ReadonlyArray<Run> {
-    return this.#runs.getOrInsert(keyOf(this.#replay, input.call), []).filter(({ exit }) => isSame(exit, shown))
+  #runsBehind({ query, shown }: LiveAnswer): ReadonlyArray<Run> {
+    return this.#runs.getOrInsert(keyOf(this.#replay, query.call), []).filter(({ exit }) => isSame(exit, shown))
   }
 
   /** Clients may share a run, so it may have had another caller. */
-  #readAgain({ input: { call, procedure, provided, service } }: LiveAnswer, { asked, ordinal }: Run): messages.Exit {
-    const [located, name, , seed, , moment] = asked
-    const payload = procedure.payload.decode(call.payload)
-    const caller = provided && service.provided.decode(provided)
-    if (Exit.isFailure(payload) || typeof caller === "string") return violated("a drawn query does not fit its Schemas")
-    return this.#replay.read(
-      [located, name, payload.value, seed, caller, moment],
-      withoutSession(call, provided),
-      ordinal,
-    )
+  #readAgain({ query: { call, provided } }: LiveAnswer, { asked, ordinal }: Run): messages.Exit {
+    const [located, name, payload, seed, , moment] = asked
+    const caller = provided && located.service.service.provided.decode(provided)
+    if (typeof caller === "string") return violated("a drawn caller does not fit its Schemas")
+    return this.#replay.read([located, name, payload, seed, caller, moment], withoutSession(call, provided), ordinal)
   }
 
   #describe(answer: LiveAnswer): string {
-    const { client, input, shown } = answer
+    const { client, query, shown } = answer
     const run = this.#runsBehind(answer).at(-1)
     const why = run === undefined
       ? "no node has given that answer"
       : `a fresh read gives "${exitInWords(this.#readAgain(answer, run))}"`
-    return `a live query is wrong: ${client} follows ${callInWords(input.call)}, which shows "${exitInWords(shown)}" ` +
+    return `a live query is wrong: ${client} follows ${callInWords(query.call)}, which shows "${exitInWords(shown)}" ` +
       `after it has caught up, but ${why}`
   }
 }
