@@ -135,6 +135,28 @@ alone("the test provides what middleware would, to an actor with migrations and 
   expect(yield* Guests()).toEqual(["ann"])
 })
 
+const Till = Actor.make("Till", {
+  key: Schema.String,
+  rpcs: RpcGroup.make(
+    Rpc.make("Pay", { payload: { id: Schema.String }, primaryKey: ({ id }) => id, success: Schema.Int }),
+  ),
+})
+const till = Actor.implement(Till, {
+  state: Schema.Int,
+  initial: 0,
+  handlers: { Pay: (_, till) => Effect.andThen(till.update((count) => count + 1), till.state) },
+})
+
+alone("a call with a primary key takes effect once per actor, for an hour", [till], function* () {
+  const tills = yield* Till.client
+  const pay = (key: string, id: string) => tills(key).Pay({ id })
+  expect(yield* Effect.all([pay("a", "x"), pay("a", "y"), pay("a", "x"), pay("b", "y")])).toEqual([1, 2, 1, 1])
+  yield* TestClock.adjust("59 minutes")
+  expect(yield* pay("a", "x")).toBe(1)
+  yield* TestClock.adjust("2 minutes")
+  expect(yield* pay("a", "x")).toBe(3)
+})
+
 const Hall = Actor.make("Hall", { key: Schema.String, rpcs: RpcGroup.make(Rpc.make("Enter")) })
 
 alone("what needs more than the test has is refused with the cure", [room([Hall])], function* () {

@@ -20,6 +20,7 @@ import { refused, type Unavailable } from "../../replicated/client/errors.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import type { ReplicatedClientService } from "../../replicated/client/ReplicatedClientService.ts"
 import { keysOfService, propsOf } from "../../replicated/machine/service/annotations.ts"
+import { rememberedMs } from "../../replicated/machine/limits.ts"
 import { latest } from "../../replicated/machine/log/ClusterVersion.ts"
 import { LeaderEvaluator } from "../../replicated/machine/LeaderEvaluator.ts"
 import { compile } from "../../replicated/machine/service/Procedure.ts"
@@ -31,6 +32,7 @@ import type * as Wire from "../../replicated/wire/messages.ts"
 import { service as transactions } from "../../replicated/wire/transactions.ts"
 import type { Services } from "../../serve/services.ts"
 import { checkIsNext, enqueued, type EnqueuedJob, type Finish } from "./EnqueuedJob.ts"
+import { keysOfRequest } from "./keys.ts"
 
 /** A message that has gone to the actor with this key. */
 export type SentMessage<Key, Rpcs extends Rpc.Any> = Rpcs extends Rpc.Any
@@ -89,6 +91,8 @@ class Machine extends LeaderEvaluator {
   readonly #failures: Array<string>
   /** The ids of all jobs so far, each with its place. */
   readonly #places = new Map<string, number>()
+  /** The answers to calls with a key, by that key. */
+  readonly #remembered = new Map<string, { readonly exit: Wire.Exit; readonly untilMs: number }>()
   readonly mailboxes: ReadonlyMap<string, Mailbox>
 
   constructor(tested: Services, run: (effect: Effect.Effect<unknown>) => void) {
@@ -124,16 +128,17 @@ class Machine extends LeaderEvaluator {
   }
 
   /** Runs a procedure. `context` has what its middleware would provide. */
-  perform(
-    { payload, procedure, service }: Procedure,
-    context: Context.Context<never>,
-  ): Result.Result<Wire.Exit, Unavailable> {
+  perform(asked: Procedure, context: Context.Context<never>): Result.Result<Wire.Exit, Unavailable> {
+    const { payload, procedure, service } = asked
     const found = this.mailboxes.has(service) ? undefined : this.services.get(service)
     if (found === undefined) throw new Error(`the test has called ${service}.${procedure}; ${cureOfLack(service)}`)
     const provided = found.service.provided.encode(context)
+    const keys = keysOfRequest(found.service, { ...asked, provided })
+    const known = keys.flatMap((key) => this.#remembered.get(key) ?? []).find(({ untilMs }) => this.nowMs < untilMs)
+    if (known !== undefined) return Result.succeed(known.exit)
     const call = { _tag: "Call", session: "", request: 0, settled: 0, service, procedure, payload, provided } as const
     const kept = this.schedule(call, 1)
-    if (!("_tag" in kept)) return Result.succeed(kept.exit)
+    if (!("_tag" in kept)) return Result.succeed(this.#remember(keys, kept.exit))
     if (kept._tag === "Unavailable" && kept.code !== undefined) return Result.fail(refused(kept))
     throw new Error(`${service}.${procedure} was refused: ${JSON.stringify(kept)}`)
   }
@@ -154,6 +159,13 @@ class Machine extends LeaderEvaluator {
   outboxOf(actor: string): Outbox.Outbox {
     // It is the service of an actor.
     return (this.inner.named(actor).value as State).system.outbox
+  }
+
+  /** A defect is not remembered. */
+  #remember(keys: ReadonlyArray<string>, exit: Wire.Exit): Wire.Exit {
+    const untilMs = this.nowMs + rememberedMs
+    if (exit._tag !== "Died") { for (const key of keys) this.#remembered.set(key, { exit, untilMs }) }
+    return exit
   }
 
   /** When a service next has work. Its look at a job that waits for a worker is none, and would come every minute. */

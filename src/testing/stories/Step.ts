@@ -51,7 +51,9 @@ export interface OfJob {
   readonly result?: Schema.Json
   /** Which call arrives, if the attempt has made several at once. Default: 0. */
   readonly branch?: number
-  /** The job has been cancelled, but this call was already on its way. Default: false. */
+  /** What does not arrive, so that the job hears nothing of this call. Default: both arrive. */
+  readonly loses?: "call" | "answer"
+  /** The job has been cancelled, but this call was already on its way, or is that of a finalizer. Default: false. */
   readonly isLate?: boolean
   /** The call of a recorded job. */
   readonly call?: RecordedCall

@@ -7,16 +7,18 @@ import { findingOf } from "../../../src/testing/stories/Finding.ts"
 import { differenceOnCluster } from "../../../src/testing/stories/onCluster.ts"
 import { replayStory } from "../../../src/testing/stories/replayStory.ts"
 import { replay } from "../../../src/testing/stories/search/rest.ts"
+import { Gaps } from "../../../src/testing/stories/search/Verdict.ts"
 import type { OfJob, Step } from "../../../src/testing/stories/Step.ts"
 import { recordedStoryOf } from "../../../src/testing/stories/telling/test.ts"
 import { Rules } from "../../../src/testing/stories/world/Rules.ts"
-import { contents, startMs, type World } from "../../../src/testing/stories/world/World.ts"
+import { contents, pathTo, startMs, type World } from "../../../src/testing/stories/world/World.ts"
 
 const Log = Actor.make("Log", {
   rpcs: RpcGroup.make(
     Rpc.make("Start"),
     Rpc.make("Cancel"),
     Rpc.make("Add", { payload: { mark: Schema.String } }),
+    Rpc.make("Once", { payload: { id: Schema.String }, primaryKey: ({ id }) => id }),
     Rpc.make("Get", { success: Schema.String }).annotate(ReadOnly, true),
   ),
 })
@@ -35,6 +37,7 @@ const programOf = (code: Effect.Effect<unknown, unknown, ReplicatedClient>, init
       Start: () => Task.enqueue(null, { name: "task" }),
       Cancel: () => Task.cancel("task"),
       Add: ({ mark }, log) => Effect.asVoid(log.update((text) => text + mark)),
+      Once: () => Effect.void,
       Get: (_, log) => log.state,
     },
   })
@@ -94,6 +97,72 @@ it("one call of a cancelled job may still arrive, if the attempt has had time to
   expect(textIn(after(rules, wait(1000), call("Cancel"), late))).toBe("a")
   expect(after(rules, wait(1000), call("Cancel"), late, late)).toBeUndefined()
   expect(after(rules, call("Cancel"), late)).toBeUndefined()
+})
+
+/** The texts of all worlds in which the job has ended or was cancelled, without any repeated attempt. */
+const endsAfter = (rules: Rules, world: World | undefined): ReadonlyArray<unknown> => {
+  if (world === undefined) return []
+  const { faults, usual } = rules.ofJobs(world)
+  const steps = [...usual, ...faults].filter((step) => step._tag !== "JobAgain" && !("result" in step))
+  const later = steps.flatMap((step) => endsAfter(rules, rules.take(world, step)))
+  return [...new Set([...contents(world).waiting.length === 0 ? [textIn(world) ?? ""] : [], ...later])].toSorted()
+}
+
+it("the finalizers of a cancelled job run, before or after the call that was on its way", () => {
+  const { rules } = programOf(Effect.onInterrupt(Effect.andThen(add("a"), add("b")), () => Effect.ignore(add("f"))))
+  expect(endsAfter(rules, after(rules, call("Cancel")))).toEqual(["", "a", "af", "f", "fa"])
+  const asleep = programOf(Effect.onInterrupt(Effect.sleep("20 seconds"), () => Effect.ignore(add("f")))).rules
+  expect(endsAfter(asleep, after(asleep, wait(19_000), call("Cancel")))).toEqual(["", "f"])
+  expect(endsAfter(asleep, after(asleep, wait(21_000), call("Cancel")))).toEqual([""])
+})
+
+it.each([
+  ["fails", add("a"), ["a"]],
+  ["ignores the error", Effect.ignore(add("a")), ["", "a"]],
+  ["calls again", Effect.retry(add("a"), { times: 3 }), ["a", "aa"]],
+  ["has a timeout", Effect.timeoutOrElse(add("a"), { duration: 100, orElse: () => add("t") }), ["a", "at", "t"]],
+])("a call or its answer may be lost, and then a job %s", (_, code, texts) => {
+  const { actors, rules, Task } = programOf(code)
+  expect(endsAfter(rules, after(rules))).toEqual(texts)
+  const standingIn = Effect.runSync(Rules.make({ ...actors, standIns: [Job.standIn(Task, () => Effect.asVoid(code))] }))
+  expect(endsAfter(standingIn, after(standingIn))).toEqual(["a"])
+})
+
+it.live.each(
+  [
+    [[job("JobCall", { loses: "answer" }), job("JobCall")], "its answer is lost"],
+    [[job("JobCall", { loses: "call" }), job("JobCall"), job("JobAgain"), job("JobCall")], "the call is lost"],
+  ] as const,
+)("a cluster and a test repeat a story with a loss: %#", ([steps, words]) =>
+  Effect.gen(function* () {
+    const { actors, rules } = programOf(Effect.retry(add("x"), { times: 1 }))
+    const world = after(rules, ...steps)
+    expect.assert(world !== undefined)
+    expect(yield* differenceOnCluster(rules, world)).toBeUndefined()
+    const story = JSON.parse(JSON.stringify(recordedStoryOf(rules, world)))
+    expect(String(yield* Effect.exit(replayStory(actors, story)))).toContain(words)
+  }))
+
+const gapsAfter = (rules: Rules, ...steps: ReadonlyArray<Step>): string => {
+  const gaps = new Gaps(rules)
+  for (const world of pathTo(replay(rules, { seed: 0, steps: [call("Start"), ...steps] }))) gaps.note(world)
+  return gaps.lines.map(([, text]) => text).join("\n")
+}
+
+it("the verdict lists a stand-in that dies, and a job that has never succeeded", () => {
+  const { actors, Task } = programOf(Effect.void)
+  const gapsWith = (code: Effect.Effect<void, string>) =>
+    gapsAfter(Effect.runSync(Rules.make({ ...actors, standIns: [Job.standIn(Task, () => code)] })))
+  expect(gapsWith(Effect.void)).not.toContain("Task")
+  expect(gapsWith(Effect.fail("no"))).toContain("what follows a success of the job Task, which has never had one")
+  expect(gapsWith(Effect.sync(() => JSON.parse("")))).toMatch(/the job Task after its stand-in has died: .*JSON/)
+})
+
+it("the verdict names a job whose own code has run, and a call that was not repeated after its key had expired", () => {
+  const once = Effect.flatMap(Log.client, (log) => log().Once({ id: "a" }))
+  const gaps = gapsAfter(programOf(once).rules, job("JobCall"), job("JobAgain"), wait(2 * 3_600_000))
+  expect(gaps).toContain("the search has run the code of Task up to its first promise")
+  expect(gaps).toContain("a repeat of Log.Once after its key has expired")
 })
 
 it("a stand-in that uses a promise is listed as a gap, and gets no drawn result", () => {

@@ -5,6 +5,7 @@
  */
 import { counted } from "../../../internal/counted.ts"
 import type { Services } from "../../../serve/services.ts"
+import { jobsOf } from "../Program.ts"
 import { kindOf } from "../Step.ts"
 import { callInWords, followedInWords } from "../telling/words.ts"
 import { isOfActors } from "../world/requests.ts"
@@ -27,7 +28,9 @@ export const provenBy = ({ calls: menu, proven }: Exhaustive, { program, unjudge
     `  in every order of ${length} of these calls, and of their messages, timers and jobs (${states}):`,
     ...Map.groupBy(menu, kindOf).values().map((alike) => `    ${alike.map(callInWords).join(", ")}`),
     `  with at most ${bounds.timers} timers or waits for a timer, one repeated job at a time, and one seed for Random;`,
-    "  no other time passes unless a job sleeps, and no call of a job arrives after its attempt has failed or was lost",
+    "  no other time passes unless a job waits, and no call is repeated after its key has expired;",
+    "  a job's own code loses at most one call or answer per attempt, and a stand-in none;",
+    "  no call arrives after its job has stopped waiting for it, and only a cancellation runs an attempt's finalizers early",
   ]
   return texts.map((text) => ["proven", text])
 }
@@ -41,6 +44,7 @@ export class Gaps {
   readonly #rules: Rules
   /** The procedures that have succeeded, or taken a message. */
   readonly #reached = new Set<string>()
+  readonly #succeededJobs = new Set<string>()
   readonly #setAside = new Set<string>()
 
   constructor(rules: Rules) {
@@ -52,6 +56,7 @@ export class Gaps {
     if (event._tag === "Called" && event.exit._tag === "Success") {
       this.#reached.add(`${event.request.service}.${event.request.procedure}`)
     }
+    if (event._tag === "Ended" && event.ending.error === null) this.#succeededJobs.add(event.job.entry.procedure)
     if (event._tag !== "Delivered") return
     const { procedure, service } = event.waiting.entry
     const failed = contents(world).waiting.filter(({ entry }) => entry.kind === "failed")
@@ -61,7 +66,7 @@ export class Gaps {
   }
 
   get lines(): ReadonlyArray<Line> {
-    const { jobs, program, unjudged } = this.#rules
+    const { expired, jobs, program, unjudged } = this.#rules
     const unreached = program.services.filter(isOfActors).flatMap(proceduresOf).filter((name) =>
       !this.#reached.has(name)
     )
@@ -75,6 +80,10 @@ export class Gaps {
     const texts = [
       ...unreached.map((name) => `${name}, which has never succeeded; a scenario can lead there`),
       ...this.#setAside.values().map((name) => `a retry of the message ${name}, which can fail and be set aside`),
+      ...expired.values().map((name) => `a repeat of ${name} after its key has expired, which would count again`),
+      ...jobsOf(program).difference(this.#succeededJobs).values()
+        .map((job) => `what follows a success of the job ${job}, which has never had one`),
+      ...jobs.defects.entries().map(([job, defect]) => `the job ${job} after its stand-in has died: ${defect}`),
       ...ofJobs,
       ...unjudged,
     ]

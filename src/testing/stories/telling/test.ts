@@ -28,10 +28,10 @@ const stepsOf = ({ jobs }: Rules, { last: { before, event, step }, nowMs }: Reac
   if (job === undefined || !("job" in step) || jobs.hasStandIn(job)) return [step]
   const sleep = nowMs > before.nowMs ? [{ _tag: "Wait", ms: nowMs - before.nowMs } as const] : []
   if (event._tag === "Ended") return [...sleep, { ...step, result: JSON.parse(event.ending.result) }]
-  if (event._tag !== "Called") return [...sleep, step]
+  if (event._tag !== "Called" && event._tag !== "Lost") return [...sleep, step]
   const { idempotencyKey } = event.request
   const call = { ...Struct.omit(event.call, ["_tag"]), ...idempotencyKey !== undefined && { idempotencyKey } }
-  return [...sleep, { ...step, call: { ...call, answer: event.exit } }]
+  return [...sleep, { ...step, call: { ...call, answer: event._tag === "Lost" ? null : event.exit } }]
 }
 
 /** The story of a world in a form that needs no job's own code. */

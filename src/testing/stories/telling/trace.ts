@@ -68,6 +68,13 @@ class Drawing {
         if (answer !== undefined) this.events.push({ _tag: "Acted", at, self: ends.to, action: answer })
         return
       }
+      case "Lost":
+        return void this.events.push({
+          _tag: "Acted",
+          at,
+          self: this.#arrive(event.job),
+          action: `its call of ${event.call.procedure} is lost`,
+        })
       case "Delivered": {
         const { entry: { kind, lane, procedure }, from } = event.waiting
         if (kind === "message") return void this.#arrive(event.waiting)

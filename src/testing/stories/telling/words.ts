@@ -83,6 +83,8 @@ const eventInWords = (event: Exclude<Event, { readonly _tag: "Waited" }>): strin
   switch (event._tag) {
     case "Called":
       return `${event.job ? jobInWords(event.job) : "a client"} calls ${callInWords(event.call)}`
+    case "Lost":
+      return `${jobInWords(event.job)} calls ${callInWords(event.call)}, but the call is lost`
     case "Delivered":
       return deliveryInWords(event.waiting)
     case "Restarted":
@@ -173,8 +175,9 @@ export const stepInWords = (world: Reached): string => {
   if (event._tag === "Waited") return `the clock moves on by ${passed}`
   const effects = effectsOf(world).join("; ")
   const later = world.nowMs > before.nowMs ? `${passed} later, ` : ""
-  const late = "isLate" in step ? "before its cancellation has stopped it, " : ""
-  return `${later}${late}${eventInWords(event)}${effects && `: ${effects}`}`
+  const late = "isLate" in step ? "although it is cancelled, " : ""
+  const lost = "loses" in step && step.loses === "answer" ? "; its answer is lost" : ""
+  return `${later}${late}${eventInWords(event)}${effects && `: ${effects}`}${lost}`
 }
 
 /** The handler that a step runs, as far as the step tells; `undefined` for a step of a job, or a wait. */

@@ -18,7 +18,7 @@ import { type Outcome, runAlone } from "./alone.ts"
 import { Chance } from "./Chance.ts"
 import { fieldOf, idOfJob, type Waiting } from "./Contents.ts"
 import { admit, type Admitted, type Catalog } from "./requests.ts"
-import type { Attempt, Event } from "./World.ts"
+import type { Answer, Attempt, Event } from "./World.ts"
 
 /** The next thing that an attempt does, and the date until which it sleeps before that. */
 export type Next = Action & { readonly dateMs: number }
@@ -98,6 +98,8 @@ export class Jobs {
   readonly unasked: Set<string> = new Set()
   /** Why the search could not follow a job to its end, by its name. */
   readonly gaps: Map<string, Extract<Next, { readonly why: string }>> = new Map()
+  /** The first defect of each stand-in, by its job. It counts as a failed attempt, but may be a slip of its author. */
+  readonly defects: Map<string, string> = new Map()
   readonly #kinds: ReadonlyMap<string, Kind>
   readonly #catalog: Catalog
   /** The jobs whose code has drawn a random number. */
@@ -129,6 +131,18 @@ export class Jobs {
     return this.#kindOf(job).hasStandIn
   }
 
+  /**
+   * Whether an attempt goes on if it hears nothing of one of its next calls, rather than fail. That happens once at most. A
+   * written stand-in gets every answer, since its calls may stand for the outside.
+   */
+  copesWithLoss(job: Waiting, attempt: Attempt, branch: number, nowMs: number): boolean {
+    const { run, work } = this.#kindOf(job)
+    if (run !== work.run || attempt.answers.some(isMissing)) return false
+    const dateMs = Math.max(nowMs, this.next(job, attempt, nowMs).dateMs)
+    const answers = [...attempt.answers, { branch, exit: undefined, dateMs }]
+    return this.next(job, { ...attempt, answers }, nowMs)._tag !== "Fails"
+  }
+
   /** Whether a job could as well have ended with another value. */
   isRandom({ ending, isDrawn, job }: Extract<Event, { readonly _tag: "Ended" }>): boolean {
     return isDrawn ? leavesOf(JSON.parse(ending.result)).length > 0 : this.#drawing.has(job.entry.procedure)
@@ -136,8 +150,8 @@ export class Jobs {
 
   /** `nowMs` counts only if the attempt has made no call yet. */
   next(job: Waiting, attempt: Attempt, nowMs: number): Next {
-    const { answers, beganMs = nowMs, number } = attempt
-    const key = JSON.stringify([idOfJob(job), attempt.job, job.entry.payload, number, beganMs, answers])
+    const { answers, beganMs = nowMs, cancellation, number } = attempt
+    const key = JSON.stringify([idOfJob(job), attempt.job, job.entry.payload, number, beganMs, answers, cancellation])
     return cached(this.#nexts, key, () => {
       const next = this.#run(job, attempt, beganMs)
       if ("why" in next && this.gaps.get(attempt.job)?._tag !== "Unsupported") this.gaps.set(attempt.job, next)
@@ -161,7 +175,7 @@ export class Jobs {
     return this.#kinds.get(procedure) ?? violated(`there is no job "${procedure}"`)
   }
 
-  #run(job: Waiting, { answers, number }: Attempt, beganMs: number): Next {
+  #run(job: Waiting, { answers, cancellation, number }: Attempt, beganMs: number): Next {
     const { hasStandIn, isRecorded, run, work } = this.#kindOf(job)
     const atOnce = (action: Action): Next => ({ ...action, dateMs: beganMs })
     if (run === undefined) {
@@ -191,19 +205,23 @@ export class Jobs {
         else nowMs = Math.max(nowMs, answer.dateMs)
         return answer
       },
+      interrupts: (untilMs) => {
+        if (cancellation?.answers !== answers.length - left.length || untilMs <= cancellation.dateMs) return false
+        nowMs = Math.max(nowMs, cancellation.dateMs)
+        return true
+      },
     })
     if (chance.hasUsedRandom) this.#drawing.add(work.name)
-    const action = asked === undefined
-      ? this.#endOf(job, outcome, answers.at(-1)?.exit._tag === "Failure")
-      : asking(asked)
+    const hasCause = cancellation !== undefined || answers.some(isMissing) || answers.at(-1)?.exit?._tag === "Failure"
+    const action = asked === undefined ? this.#endOf(job, outcome, hasCause) : asking(asked)
     // Code that the search cannot follow may have slept only because the outside did not answer.
     if ("why" in action) return atOnce(action)
     const overMs = sleptMs - Duration.toMillis(work.timeout)
     return overMs > 0 ? { _tag: "Fails", dateMs: Math.ceil(nowMs - overMs) } : { ...action, dateMs: nowMs }
   }
 
-  /** A job's own code may fail only because it is shut in, or lacks its settings. So its error counts only after a refusal. */
-  #endOf(job: Waiting, outcome: Outcome, wasRefused: boolean): Action {
+  /** A job's own code may fail only because it is shut in, or lacks its settings. So its error needs another cause. */
+  #endOf(job: Waiting, outcome: Outcome, hasCause: boolean): Action {
     if (outcome._tag === "Stopped") return violated("an attempt was stopped without a call")
     const { hasStandIn, run, work } = this.#kindOf(job)
     // Drawn results would contradict a stand-in.
@@ -222,9 +240,12 @@ export class Jobs {
       })
     }
     const error = Exit.isFailure(exit) ? Cause.squash(exit.cause) : undefined
-    return hasStandIn || wasRefused ? { _tag: "Fails" } : { _tag: "Outside", why: `it fails here: ${messageOf(error)}` }
+    if (hasStandIn && !hasCause && Exit.hasDies(exit)) this.defects.getOrInsert(work.name, messageOf(error))
+    return hasStandIn || hasCause ? { _tag: "Fails" } : { _tag: "Outside", why: `it fails here: ${messageOf(error)}` }
   }
 }
+
+const isMissing = ({ exit }: Answer): boolean => exit === undefined
 
 const asking = (asked: ReadonlyArray<Admitted | string>): Action => {
   const why = asked.find(Predicate.isString)

@@ -4,8 +4,8 @@
  * - Messages keep their order per sender and receiver. Otherwise each may take any time.
  * - A timer may be late, but never early. Those of one actor fire in the order of their dates.
  * - A job runs when it is the first of its lane. An attempt may be repeated after any call, and the job may be given up.
- * - The concurrent calls of an attempt arrive in any order.
- * - Time passes while an attempt sleeps. The call of a cancelled job may still arrive.
+ * - The concurrent calls of an attempt arrive in any order. A call, or its answer, may be lost.
+ * - Time passes while an attempt sleeps. The calls of a cancelled job and of its finalizers may still arrive.
  * - A call with a known key gets the first answer again.
  *
  * @module
@@ -16,7 +16,9 @@ import * as Outbox from "../../../actors/Outbox.ts"
 import { violated } from "../../../internal/invariant.ts"
 import type { Invariant } from "../../../replicated/Invariant.ts"
 import { rememberedMs } from "../../../replicated/machine/limits.ts"
+import { compile } from "../../../replicated/machine/service/Procedure.ts"
 import { readyMade } from "../../../serve/services.ts"
+import { keysOfRequest } from "../../actor/keys.ts"
 import { defectInWords } from "../../campaign/services/audit/Journal.ts"
 import { problemWith } from "../../campaign/services/audit/Replay.ts"
 import { foldValue } from "../../search/Digest.ts"
@@ -27,7 +29,7 @@ import { Chance } from "./Chance.ts"
 import { contentsOf, idOfJob, type Waiting } from "./Contents.ts"
 import { givenUp, isSuccess, Jobs, type Next } from "./Jobs.ts"
 import { Machine, type Request, type Version } from "./Machine.ts"
-import { type Admitted, callOf, type Catalog, keysOfRequest, requestOf } from "./requests.ts"
+import { type Admitted, callOf, type Catalog, requestOf } from "./requests.ts"
 import {
   type Attempt,
   type Cancelled,
@@ -110,6 +112,9 @@ const callsOf = (next: Next, named: Named): ReadonlyArray<OfJob> =>
     ? next.requests.map((_, branch) => ({ _tag: "JobCall", ...named, ...branch > 0 && { branch } }))
     : []
 
+/** The steps in which a job hears nothing of a call. */
+const losing = (step: OfJob): ReadonlyArray<OfJob> => [{ ...step, loses: "call" }, { ...step, loses: "answer" }]
+
 /** The cancelled jobs, each with the part of a step that names it. */
 const cancelledJobs = ({ cancelled }: World): ReadonlyArray<readonly [Cancelled, Named]> => {
   const groups = Map.groupBy(cancelled, ({ job }) => `${job.entry.procedure} ${nameOf(job.from)}`)
@@ -128,6 +133,8 @@ export class Rules {
   readonly jobs: Jobs
   /** Where a world has not come to rest, or was not judged there, in words for the verdict. */
   readonly unjudged: Set<string> = new Set()
+  /** The procedures whose calls were not repeated because their keys had expired. */
+  readonly expired: Set<string> = new Set()
   /** The step that is being taken. If that never ends, this names it. */
   underWay: Step | undefined
   readonly #chance = new Chance()
@@ -184,7 +191,11 @@ export class Rules {
         result,
       }))
       const isUsual = (step: Step) => "result" in step && step.result !== undefined && isSuccess(step.result)
-      usual.push(...callsOf(next, named))
+      const calls = callsOf(next, named)
+      usual.push(...calls)
+      faults.push(
+        ...calls.filter(({ branch = 0 }) => this.jobs.copesWithLoss(job, attempt, branch, world.nowMs)).flatMap(losing),
+      )
       if (next._tag === "Answers") usual.push({ _tag: "JobEnd", ...named })
       if (next._tag === "Fails") usual.push({ _tag: "JobAgain", ...named })
       else if (this.#mayRestart(job, attempt, next)) faults.push({ _tag: "JobAgain", ...named })
@@ -272,9 +283,13 @@ export class Rules {
   /** A key that has expired would count again. Nobody is taken to repeat a call that late. */
   #call(world: World, request: Admitted, job?: Waiting): Done | undefined {
     const { nowMs, remembered, versions } = world
-    const keys = keysOfRequest(this.catalog.get(request.service) ?? violated("a call has no service"), request)
+    const service = this.catalog.get(request.service) ?? violated("a call has no service")
+    const keys = keysOfRequest(compile(service), request)
     const known = keys.map((key) => remembered.get(key)).find((one) => one !== undefined)
-    if (known !== undefined && known.untilMs <= nowMs) return undefined
+    if (known !== undefined && known.untilMs <= nowMs) {
+      this.expired.add(`${request.service}.${request.procedure}`)
+      return undefined
+    }
     this.#machine.restore(versions, nowMs)
     const exit = known?.exit ?? this.#machine.call(request)
     if (exit === undefined) return undefined
@@ -306,36 +321,56 @@ export class Rules {
     if (step._tag === "JobAgain") return this.#restart(before, job, next)
     if (attempt.hasDiverged === true) return undefined
     if (step._tag === "JobEnd") return this.#end(before, job, next, step.result)
-    const world = awake(before, next)
-    const done = world && this.#callOfJob(world, job, next, step)
-    if (world === undefined || done?.event._tag !== "Called") return undefined
-    const { exit } = done.event
-    const latest: Attempt = {
-      beganMs: before.nowMs,
-      ...attempt,
-      answers: [...attempt.answers, { branch: step.branch ?? 0, exit, dateMs: world.nowMs }],
-      ...next._tag === "Recorded" && { hasDiverged: !Equal.equals(exit, step.call?.answer) },
-    }
-    return { ...done, attempts: new Map(world.attempts).set(idOfJob(job), latest) }
+    const [done, latest] = this.#callOfJob(before, job, attempt, step) ?? []
+    return done && latest && { ...done, attempts: new Map(before.attempts).set(idOfJob(job), latest) }
   }
 
-  #callOfJob(world: World, job: Waiting, next: Next, { branch = 0, call }: OfJob): Done | undefined {
-    const own = next._tag === "Calls" ? next.requests[branch] : undefined
-    if (own !== undefined) return this.#call(world, own, job)
+  /** What the next call of an attempt does, and the attempt after it. */
+  #callOfJob(before: World, job: Waiting, attempt: Attempt, step: OfJob): readonly [Done, Attempt] | undefined {
+    const { branch = 0, loses } = step
+    const next = this.jobs.next(job, attempt, before.nowMs)
+    const world = awake(before, next)
+    const request = this.#requestOfJob(next, step)
+    if (world === undefined || request === undefined) return undefined
+    const done = loses === "call" ? this.#lose(world, request, job) : this.#call(world, request, job)
+    if (done === undefined) return undefined
+    const exit = done.event._tag === "Called" && loses === undefined ? done.event.exit : undefined
+    return [done, {
+      beganMs: before.nowMs,
+      ...attempt,
+      answers: [...attempt.answers, { branch, exit, dateMs: world.nowMs }],
+      ...next._tag === "Recorded" && exit && { hasDiverged: !Equal.equals(exit, step.call?.answer) },
+    }]
+  }
+
+  #requestOfJob(next: Next, { branch = 0, call }: OfJob): Admitted | undefined {
+    if (next._tag === "Calls") return next.requests[branch]
     if (next._tag !== "Recorded" || call === undefined) return undefined
     const { idempotencyKey } = call
     const request = requestOf(this.catalog, call)
-    return request && this.#call(world, { ...request, ...idempotencyKey !== undefined && { idempotencyKey } }, job)
+    return request && { ...request, ...idempotencyKey !== undefined && { idempotencyKey } }
+  }
+
+  #lose({ nowMs, versions }: World, request: Admitted, job: Waiting): Done {
+    this.#machine.restore(versions, nowMs)
+    return { event: { _tag: "Lost", request, call: callOf(this.catalog, request), job } }
   }
 
   #lateCall(world: World, step: OfJob): Done | undefined {
     const [late] = cancelledJobs(world).find(([, named]) => nameSameJob(named, step)) ?? []
-    if (late === undefined) return undefined
-    const done = this.#callOfJob(world, late.job, this.jobs.next(late.job, late.attempt, world.nowMs), step)
-    return done && { ...done, cancelled: world.cancelled.filter((other) => other !== late) }
+    const [done, attempt] = (late && this.#callOfJob(world, late.job, late.attempt, step)) ?? []
+    if (late === undefined || done === undefined || attempt === undefined) return undefined
+    const left = this.#mayCall({ job: late.job, attempt }) ? [{ job: late.job, attempt }] : []
+    return { ...done, cancelled: world.cancelled.flatMap((other) => other === late ? left : [other]) }
   }
 
-  /** The jobs that a step has cancelled, if their attempts had the time to make another call. */
+  #mayCall({ attempt, job }: Cancelled): boolean {
+    if (attempt.hasDiverged === true) return false
+    const { _tag } = this.jobs.next(job, attempt, this.#machine.nowMs)
+    return _tag === "Recorded" || _tag === "Calls"
+  }
+
+  /** The jobs that a step has cancelled, if their attempts may make another call. */
   #cancelledSince(before: World, after: Pick<World, "attempts" | "versions">): ReadonlyArray<Cancelled> {
     const ready = heads(before, "job")
     if (ready.length === 0) return []
@@ -343,9 +378,9 @@ export class Rules {
     const left = new Set(waiting.filter(({ entry }) => Outbox.isOfJob(entry)).map(idOfJob))
     return ready.filter((job) => !left.has(idOfJob(job))).flatMap((job) => {
       const attempt = { beganMs: job.entry.dueMs ?? violated("a job is not due"), ...attemptAt(after, job) }
-      if (attempt.hasDiverged === true || !this.#hasPlace(before, job, attempt)) return []
-      const { _tag, dateMs } = this.jobs.next(job, attempt, before.nowMs)
-      return _tag === "Recorded" || (_tag === "Calls" && dateMs <= this.#machine.nowMs) ? [{ job, attempt }] : []
+      const cancellation = { dateMs: this.#machine.nowMs, answers: attempt.answers.length }
+      const cancelled = { job, attempt: { ...attempt, cancellation } }
+      return this.#hasPlace(before, job, attempt) && this.#mayCall(cancelled) ? [cancelled] : []
     })
   }
 

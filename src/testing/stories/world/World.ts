@@ -27,6 +27,8 @@ export interface Attempt {
   readonly beganMs?: number
   /** The answers to its calls so far. */
   readonly answers: ReadonlyArray<Answer>
+  /** If its job was cancelled: the date, and how many answers it had by then. */
+  readonly cancellation?: { readonly dateMs: number; readonly answers: number }
   /** Whether a recorded call has had another answer than the recorded one. */
   readonly hasDiverged?: boolean
 }
@@ -36,7 +38,7 @@ export interface Answer extends Reply {
   readonly dateMs: number
 }
 
-/** A job that was cancelled while a call of this attempt may have been on its way. */
+/** A job that was cancelled while this attempt ran. Its calls and those of its finalizers may still arrive. */
 export interface Cancelled {
   readonly job: Waiting
   readonly attempt: Attempt
@@ -61,6 +63,7 @@ export type Event =
     /** The job that has made the call, if no client has. */
     readonly job?: Waiting
   }
+  | { readonly _tag: "Lost"; readonly request: Admitted; readonly call: Call; readonly job: Waiting }
   | { readonly _tag: "Delivered"; readonly waiting: Waiting }
   | { readonly _tag: "Waited" }
   | { readonly _tag: "Restarted"; readonly job: Waiting; readonly attempt: number; readonly hasFailed: boolean }

@@ -3,9 +3,21 @@
  *
  * @module
  */
-import { Array as Arr, Clock, Context, Effect, type Exit, Logger, Scheduler, type Scope, Stream } from "effect"
+import {
+  Array as Arr,
+  Clock,
+  Context,
+  Effect,
+  type Exit,
+  type Fiber,
+  Logger,
+  Scheduler,
+  type Scope,
+  Stream,
+} from "effect"
 import type { NonEmptyReadonlyArray } from "effect/Array"
 import type { Procedure } from "../../../replicated/client/calls.ts"
+import { OutcomeUnknown, Unavailable } from "../../../replicated/client/errors.ts"
 import { ReplicatedClient } from "../../../replicated/client/ReplicatedClient.ts"
 import type { ReplicatedClientService } from "../../../replicated/client/ReplicatedClientService.ts"
 import type * as Wire from "../../../replicated/wire/messages.ts"
@@ -19,10 +31,10 @@ export interface Pending {
   readonly context: Context.Context<never>
 }
 
-/** The answer to one of the pending calls, by its place among them. */
+/** The answer to one of the pending calls, by its place among them. Without `exit`, none ever comes. */
 export interface Reply {
   readonly branch: number
-  readonly exit: Wire.Exit
+  readonly exit: Wire.Exit | undefined
 }
 
 /** What the code sees of the world. */
@@ -33,6 +45,8 @@ export interface Host {
   readonly sleepUntil: (dateMs: number) => void
   /** Answers a call once all fibers wait. With `undefined`, the code stops there. */
   readonly answer: (pending: NonEmptyReadonlyArray<Pending>) => Reply | undefined
+  /** Whether to interrupt the code, which waits until this date or for an answer. Default: never. */
+  readonly interrupts?: (untilMs: number) => boolean
 }
 
 /** How the code has ended. */
@@ -48,15 +62,20 @@ export type Outcome =
 /** Code that is still going after so many tasks and sleeps is taken to go on for ever. */
 const maxTasks = 10_000
 
+/** How long a client waits for an answer by default. */
+const clientTimeout = "10 seconds"
+
 /** Runs tasks in their order. A call is answered when no task is left, and a sleep ends when no call is left either. */
 class Loop implements Scheduler.Scheduler {
   readonly executionMode = "async"
   readonly clock: Clock.Clock
   /** Whether the host has refused to answer. */
   isStopped = false
+  /** Whether the host has interrupted the code. Its calls are then still on their way. */
+  #isInterrupted = false
   readonly #host: Host
   readonly #tasks: Array<() => void> = []
-  #calls: ReadonlyArray<Pending & { readonly resume: (exit: Wire.Exit) => void }> = []
+  #calls: ReadonlyArray<Pending & { readonly resume: (exit: Reply["exit"]) => void }> = []
   #sleeps: ReadonlyArray<{ readonly untilMs: number; readonly wake: () => void }> = []
 
   constructor(host: Host) {
@@ -77,22 +96,36 @@ class Loop implements Scheduler.Scheduler {
     return { scheduleTask: (task) => void this.#tasks.push(task), flush: () => {} }
   }
 
-  call(call: Procedure): Effect.Effect<Wire.Exit> {
+  /** Whether calls of interrupted code have yet to arrive. */
+  get hasLateCalls(): boolean {
+    return this.#isInterrupted && this.#calls.length > 0
+  }
+
+  call(call: Procedure): Effect.Effect<Reply["exit"]> {
     return Effect.contextWith((context: Context.Context<never>) =>
-      Effect.callback<Wire.Exit>((resume) => {
-        const pending = { call, context, resume: (exit: Wire.Exit) => resume(Effect.succeed(exit)) }
+      Effect.callback<Reply["exit"]>((resume) => {
+        const pending = { call, context, resume: (exit: Reply["exit"]) => resume(Effect.succeed(exit)) }
         this.#calls = [...this.#calls, pending]
-        return Effect.sync(() => void (this.#calls = this.#calls.filter((other) => other !== pending)))
+        return Effect.sync(() => {
+          if (!this.#isInterrupted) this.#calls = this.#calls.filter((other) => other !== pending)
+        })
       })
     )
   }
 
   /** Returns false if nothing is left to do. */
-  advance(): boolean {
-    const task = this.#tasks.shift() ??
+  advance(fiber: Fiber.Fiber<unknown, unknown>): boolean {
+    const task = this.#tasks.shift() ?? this.#interrupt(fiber) ??
       (Arr.isReadonlyArrayNonEmpty(this.#calls) ? this.#answer(this.#calls) : this.#endSleep())
     task?.()
     return task !== undefined
+  }
+
+  #interrupt(fiber: Fiber.Fiber<unknown, unknown>): (() => void) | undefined {
+    const [sleep] = this.#calls.length > 0 ? [] : this.#sleeps
+    if (this.#isInterrupted || this.#host.interrupts?.(sleep?.untilMs ?? Infinity) !== true) return undefined
+    this.#isInterrupted = true
+    return () => fiber.interruptUnsafe()
   }
 
   #answer(pending: NonEmptyReadonlyArray<Pending>): (() => void) | undefined {
@@ -114,11 +147,20 @@ class Loop implements Scheduler.Scheduler {
 }
 
 const clientOf = (loop: Loop, end: (outcome: Outcome) => Effect.Effect<never>): ReplicatedClientService => {
-  const call = (procedure: Procedure) => loop.call(procedure)
+  const problem = "no node has answered"
+  const ask = <E>(procedure: Procedure, timedOut: () => E): Effect.Effect<Wire.Exit, E> =>
+    Effect.flatMap(
+      loop.call(procedure),
+      (exit) => exit === undefined ? Effect.delay(Effect.failSync(timedOut), clientTimeout) : Effect.succeed(exit),
+    )
   const lacking = (what: string) => Stream.fromEffect(end({ _tag: "Unsupported", why: `it uses ${what}` }))
   return {
-    call,
-    query: (procedure) => Effect.map(call(procedure), (exit) => ({ _tag: "Answered", id: 0, exit, ageMs: 0 })),
+    call: (call) => ask(call, () => new OutcomeUnknown({ service: call.service, procedure: call.procedure, problem })),
+    query: (query) =>
+      Effect.map(
+        ask(query, () => new Unavailable({ problem })),
+        (exit) => ({ _tag: "Answered", id: 0, exit, ageMs: 0 }),
+      ),
     live: () => lacking("a live query"),
     watch: () => lacking("a watch"),
     status: Effect.succeed([]),
@@ -148,8 +190,8 @@ export const runAlone = (
     const fiber = Effect.runForkWith(context)(Effect.scoped(code))
     for (let tasks = 0; outcome === undefined && tasks < maxTasks; tasks++) {
       const exit = fiber.pollUnsafe()
-      if (exit !== undefined) return { _tag: "Exited", exit }
-      if (!loop.advance()) break
+      if (exit !== undefined && !loop.hasLateCalls) return { _tag: "Exited", exit }
+      if (!loop.advance(fiber)) break
     }
     if (outcome === undefined && loop.isStopped) return { _tag: "Stopped" }
     return outcome ?? { _tag: "Outside", why: "it does not end by itself" }

@@ -3,11 +3,8 @@
  *
  * @module
  */
-import { type Context, Exit, Predicate, PrimaryKey, Result } from "effect"
-import { sortedTextOf } from "../../../model/Json.ts"
+import type { Context } from "effect"
 import type { Procedure } from "../../../replicated/client/calls.ts"
-import { idIn } from "../../../replicated/machine/callers/Form.ts"
-import { withoutMarks } from "../../../replicated/machine/callers/Provided.ts"
 import { propsOf } from "../../../replicated/machine/service/annotations.ts"
 import { compile } from "../../../replicated/machine/service/Procedure.ts"
 import type { Any } from "../../../replicated/machine/service/Service.ts"
@@ -56,24 +53,6 @@ export const admit = (catalog: Catalog, call: Procedure, context: Context.Contex
   return codec.schemas.size === 0 || Object.keys(provided).length > 0
     ? { ...request, provided }
     : `${calls} through middleware, which does not run here; give the call its caller with Effect.provideService`
-}
-
-const hasPrimaryKey = (payload: unknown): payload is PrimaryKey.PrimaryKey =>
-  PrimaryKey.isPrimaryKey(payload) && Predicate.isFunction(payload[PrimaryKey.symbol])
-
-/** The names under which the answer to a request is remembered. A key holds for one procedure and one caller. */
-export const keysOfRequest = (definition: Any, request: Admitted): ReadonlyArray<string> => {
-  const { idempotencyKey, payload, procedure, provided = {}, service } = request
-  const { procedures, provided: { form } } = compile(definition)
-  const found = procedures.get(procedure)
-  if (found === undefined || found.isReadOnly) return []
-  const decoded = found.payload.decode(payload)
-  const own = Exit.isSuccess(decoded) ? decoded.value : undefined
-  const primary = hasPrimaryKey(own) ? Result.getOrUndefined(Result.try(() => PrimaryKey.value(own))) : undefined
-  const values = withoutMarks(provided)
-  return Object.entries({ given: idempotencyKey, primary }).flatMap(([kind, text]) =>
-    text === undefined ? [] : [sortedTextOf([service, procedure, idIn(values, form.id) ?? values, kind, text])]
-  )
 }
 
 /** Whether a request is a query. */
