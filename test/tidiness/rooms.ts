@@ -174,7 +174,7 @@ export const rooms: ReadonlyArray<Room> = [
   ]),
   room("campaign entry", tools("campaign", "builtin"), { files: /^src\/testing\/campaign\/mod\.ts$/ }),
   room("testing/campaign", ["actors", ...belowCampaigns]),
-  room("testing/stories", ["actors", "testing/campaign", ...belowCampaigns]),
+  room("testing/stories", ["actors", "test actor", "testing/campaign", ...belowCampaigns]),
   room("testing/builtin/stores", ["effect", ...tools("campaign", "simulation"), ...services, "model"]),
   room("testing/builtin/neighbours", ["actors", "testing/campaign", ...belowCampaigns]),
   // What tests only Synod itself. The tools that test a user's program do not import it.
