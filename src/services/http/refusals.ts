@@ -45,9 +45,10 @@ const harmless = /^(?:utf-?8|us-ascii|iso-8859-1|latin-?1|windows-1252)$/i
 
 /** The problem with a request's body, and its cure, if it cannot be decoded. */
 const problemWithBody = (bytes: Uint8Array, contentType = ""): string | undefined => {
-  const [, charset = "utf-8"] = /;\s*charset="?([^\s;"]+)/i.exec(contentType) ?? []
   // JSON never contains a zero byte, but in UTF-16 every ASCII character has one.
-  if (isAscii(bytes) ? !bytes.includes(0) : isUtf8(bytes) && harmless.test(charset)) return undefined
+  if (isAscii(bytes) && !bytes.includes(0)) return undefined
+  const [, charset = "utf-8"] = /;\s*charset="?([^\s;"]+)/i.exec(contentType) ?? []
+  if (!isAscii(bytes) && isUtf8(bytes) && harmless.test(charset)) return undefined
   return `the body must be JSON in UTF-8, but has another encoding${
     harmless.test(charset) ? "" : ` (${charset.slice(0, 60)})`
   }: convert it first`
