@@ -9,20 +9,18 @@ import { violated } from "../internal/invariant.ts"
 import { lazy } from "../internal/lazy.ts"
 import { checkOptions, only } from "../internal/options.ts"
 import { redacted } from "../internal/redacted.ts"
-import * as Token from "../replicated/wire/token.ts"
-import * as BrowserSockets from "../replicated/client/browserSockets.ts"
 import { atClientPort } from "../replicated/client/Discovery.ts"
-import * as InClear from "../replicated/client/inClear.ts"
-import * as NodeSockets from "../replicated/client/nodeSockets.ts"
 import { clientForms } from "../replicated/client/ReplicatedClient.ts"
-import { warningOfCuts } from "../replicated/client/SocketProtocol.ts"
 import type { Transport } from "../replicated/client/Transport.ts"
-import { InvalidUrls, isSecure, type Options, webSocketForms } from "../replicated/client/webSocketOptions.ts"
+import * as Token from "../replicated/wire/token.ts"
 import { ReplicatedClient } from "./ReplicatedClient.ts"
+import * as BrowserSockets from "./sockets/browserSockets.ts"
+import * as InClear from "./sockets/inClear.ts"
+import * as NodeSockets from "./sockets/nodeSockets.ts"
+import { warningOfCuts } from "./sockets/SocketProtocol.ts"
+import { InvalidUrls, isSecure, type Options, webSocketForms } from "./webSocketOptions.ts"
 
-const Quorum = lazy<typeof import("../replicated/client/quorum/QuorumClient.ts")>(() =>
-  import("../replicated/client/quorum/QuorumClient.ts" satisfies string)
-)
+const WithKeys = lazy<typeof import("./withKeys.ts")>(() => import("./withKeys.ts" satisfies string))
 
 const problemWith = (urls: ReadonlyArray<string>): string | undefined => {
   if (!Array.isArray(urls)) {
@@ -71,7 +69,7 @@ export const layer = (options: Options): Layer.Layer<ReplicatedClient, InvalidUr
     const fork = Effect.runForkWith(yield* Effect.context<never>())
     const warn = (warning: string) => fork(Effect.logWarning(warning))
     const given = (yield* transports(options)).map((transport) => warningOfCuts(transport, warn))
-    if ("keys" in options || options.signingKey !== undefined) return (yield* Quorum).layer(given, options)
+    if ("keys" in options || options.signingKey !== undefined) return (yield* WithKeys).layer(given, options)
     const transportOf = yield* connector(options)
     const { protocol } = new URL(urls.find(isSecure) ?? urls[0] ?? violated("a client has no URL"))
     const transportTo = atClientPort((address) => transportOf(`${protocol}//${address}`))

@@ -8,9 +8,9 @@ import { Effect, Layer } from "effect"
 import { lazy } from "../internal/lazy.ts"
 import { checkOptions } from "../internal/options.ts"
 import type { ReplicatedClient } from "../replicated/client/ReplicatedClient.ts"
-import { type InvalidUrls, type Options, webSocketForms } from "../replicated/client/webSocketOptions.ts"
+import { type InvalidUrls, type Options, webSocketForms } from "./webSocketOptions.ts"
 
-export { InvalidUrls, type Options, type Tls } from "../replicated/client/webSocketOptions.ts"
+export { InvalidUrls, type Options, type Tls } from "./webSocketOptions.ts"
 
 const Sockets = lazy<typeof import("./WebSocketClient.ts")>(() => import("./WebSocketClient.ts" satisfies string))
 

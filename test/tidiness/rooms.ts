@@ -125,7 +125,15 @@ export const rooms: ReadonlyArray<Room> = [
   room("partitions/client", ["replicated/client", "replicated/machine", "replicated/wire", "model", "internal/time"], {
     files: /^src\/partitions\/(client\/|names\.ts$)/,
   }),
-  room("connect", ["partitions/client", "replicated/client", "replicated/wire", "model", "modules of Node"]),
+  room("connect", [
+    "partitions/client",
+    "replicated/client",
+    "replicated/wire",
+    "network",
+    "model",
+    "internal/time",
+    "modules of Node",
+  ]),
   room("partitions", ["partitions/client", "replicated", ...wings, ...protocols, "encodings", "closures"]),
   room("services", [...services, ...protocols, "encodings"]),
   room("actors", [

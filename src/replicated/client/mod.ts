@@ -10,5 +10,5 @@
  * @module
  */
 export { layer, transports } from "../../connect/WebSocketClient.ts"
-export { InvalidUrls, type Options, type Tls } from "./webSocketOptions.ts"
+export { InvalidUrls, type Options, type Tls } from "../../connect/webSocketOptions.ts"
 export { path } from "../wire/frames.ts"

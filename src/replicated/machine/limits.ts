@@ -130,7 +130,7 @@ export const maxWaitersLength = 16_777_216
 export const maxLockWaitMs = 3000
 
 /** Times of expiry are rounded up to a multiple of this, in milliseconds. */
-export const expiryGridMs = 250
+const expiryGridMs = 250
 
 /** Rounds a time up, so that many things expire together. */
 export const onGrid = (ms: number): number => Math.ceil(ms / expiryGridMs) * expiryGridMs

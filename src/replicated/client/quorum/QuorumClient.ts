@@ -3,20 +3,18 @@
  *
  * @module
  */
-import { Effect, Layer, Redacted, type Scope, Struct } from "effect"
-import { redacted } from "../../../internal/redacted.ts"
+import { Effect, type Scope, Struct } from "effect"
 import { Timers } from "../../../internal/time/Timers.ts"
 import { nestsAtMost, sortedTextOf } from "../../../model/Json.ts"
 import type { NodeId } from "../../../model/NodeId.ts"
 import { maxDepth } from "../../wire/limits.ts"
-import * as Signatories from "../../wire/Signatories.ts"
+import type * as Signatories from "../../wire/Signatories.ts"
 import { balanced } from "../indirect.ts"
 import { make as makeClient } from "../make.ts"
-import { type Options as ClientOptions, ReplicatedClient } from "../ReplicatedClient.ts"
+import type { Options } from "../ReplicatedClient.ts"
 import type { ReplicatedClientService } from "../ReplicatedClientService.ts"
 import type { Transport } from "../Transport.ts"
-import { InvalidUrls, type Options } from "../webSocketOptions.ts"
-import * as ClientKeys from "./ClientKeys.ts"
+import type * as ClientKeys from "./ClientKeys.ts"
 import { KeyGuard } from "./ReplicaLinks.ts"
 import * as Quorum from "./transport.ts"
 
@@ -47,7 +45,7 @@ export const make: (
   transports: ReadonlyArray<Transport>,
   signatories: Signatories.Signatories,
   keys: ClientKeys.ClientKeys,
-  options?: Omit<ClientOptions, "transportTo">,
+  options?: Omit<Options, "transportTo">,
 ) => Effect.Effect<ReplicatedClientService, never, Scope.Scope> = Effect.fnUntraced(
   function* (transports, signatories, keys, options = {}) {
     const { after } = yield* Timers
@@ -74,45 +72,3 @@ export const make: (
     }
   },
 )
-
-const invalid = (problem: string) => new InvalidUrls({ problem: `their public keys: ${problem}` })
-
-/** A mistyped variable must not make a client that believes one node. */
-const noKeys = '"keys" is undefined: give the text of the cluster\'s keys.json. If its nodes have no keys, leave out ' +
-  '"keys" and "signingKey"'
-
-/** A client of the nodes that have the option `keys`. */
-export const layer = (
-  transports: ReadonlyArray<Transport>,
-  { keys: given, signingKey, ...options }: Options,
-): Layer.Layer<ReplicatedClient, InvalidUrls> =>
-  Layer.effect(
-    ReplicatedClient,
-    Effect.gen(function* () {
-      if (given === undefined) return yield* new InvalidUrls({ problem: noKeys })
-      if (ArrayBuffer.isView(given) || (typeof given === "string" && given.endsWith(".json"))) {
-        return yield* invalid("give the text of keys.json, and not its path or its bytes")
-      }
-      const publicKeys = typeof given === "string" ? Signatories.parse(given) : given
-      if (typeof publicKeys === "string") return yield* invalid(publicKeys)
-      const problem = Signatories.problemWith(publicKeys)
-      if (problem !== undefined) return yield* invalid(problem)
-      const signatories = Signatories.of(publicKeys)
-      const [needed, { size }] = [signatories.nodes.length, new Set(options.urls)]
-      if (transports.length > 1 && size < needed) {
-        const problem = `a client with keys asks all ${needed} nodes, but has the address of only ${size}: give the ` +
-          'address of every one, or a single address to reach them through (option "urls"; synod: SYNOD_NODES or --nodes)'
-        return yield* new InvalidUrls({ problem })
-      }
-      const own = signingKey === undefined ? undefined : Signatories.privateKeyIn(Redacted.value(redacted(signingKey)))
-      if (signingKey !== undefined && own === undefined) {
-        return yield* new InvalidUrls({
-          problem: '"signingKey" is not one private key in PEM: give the text of its file',
-        })
-      }
-      const keys = yield* ClientKeys.make({ cluster: signatories.id, publicKeys }, own).pipe(
-        Effect.mapError(({ problem }) => new InvalidUrls({ problem })),
-      )
-      return yield* make(transports, signatories, keys, options)
-    }),
-  )

@@ -30,7 +30,7 @@ export const maxNotes = 32
 const watchMs = { afterCrash: 600_000, afterTakeover: 10_000 }
 
 /** The defect of a run that is refused. */
-export class EndsProcess extends Overrun {
+class EndsProcess extends Overrun {
   readonly endsProcess = true
 
   constructor() {

@@ -4,8 +4,8 @@
  * @module
  */
 import { type Redacted, Schema } from "effect"
-import type { Forms } from "../../internal/options.ts"
-import { clientForms, type Options as ClientOptions } from "./ReplicatedClient.ts"
+import type { Forms } from "../internal/options.ts"
+import { clientForms, type Options as ClientOptions } from "../replicated/client/ReplicatedClient.ts"
 
 /** TLS settings of a client. */
 export interface Tls {

@@ -5,7 +5,7 @@
  */
 import type { Timers } from "../../internal/time/Timers.ts"
 import * as Heartbeat from "../../network/websocket/Heartbeat.ts"
-import type { Listener } from "./Transport.ts"
+import type { Listener } from "../../replicated/client/Transport.ts"
 
 /** How often to ping a node. After three pings without a sign of life the client gives up the connection. */
 const heartbeatMs = 1000

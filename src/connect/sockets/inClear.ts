@@ -6,8 +6,8 @@
  */
 import { builtin } from "../../internal/builtin.ts"
 import { wrongPort } from "../../model/Location.ts"
-import { clusterHeader } from "../wire/http.ts"
-import { routeAt, withoutQuery } from "../wire/urls.ts"
+import { clusterHeader } from "../../replicated/wire/http.ts"
+import { routeAt, withoutQuery } from "../../replicated/wire/urls.ts"
 
 const { get } = builtin("node:http")
 
