@@ -7,6 +7,9 @@ import { expect, it } from "vitest"
 const ofContracts =
   /^src\/(actors\/(Actor|contract|Current|Forbidden|list|PartitionKey|PayloadMigrations)|oidc\/contract)\.ts$/
 
+/** What sends requests to their partitions. */
+const ofRouting = /^src\/partitions\/(client\/(report|RoutedQueries|Router|routing|transports|each|pages)|names)\.ts$/
+
 const ofNodes =
   /^src\/(actors|oidc|services|serve|effect|partitions|protocols|storage|cli|replicated\/(replica|server|machine\/(run|rows|due|stored)))\//
 
@@ -21,5 +24,5 @@ it("a page with a contract and Atoms bundles no handlers, outbox, jobs or servic
     .filter(([, { renderedLength }]) => renderedLength > 0)
     .map(([path]) => relative(".", path))
   expect(modules).toContain("src/atom/Atoms.ts")
-  expect(modules.filter((path) => ofNodes.test(path) && !ofContracts.test(path))).toEqual([])
+  expect(modules.filter((path) => ofNodes.test(path) && !ofContracts.test(path) && !ofRouting.test(path))).toEqual([])
 })
