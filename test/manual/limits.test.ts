@@ -1,5 +1,4 @@
 /** The manual's tables of limits, beside the `limits.ts` of each room. */
-import { readFileSync } from "node:fs"
 import { expect, it } from "vitest"
 import * as jobs from "../../src/actors/jobs/limits.ts"
 import { maxErrorLength, maxJobsPerName, maxLaneLength, maxNesting, maxRunWeight } from "../../src/actors/limits.ts"
@@ -17,6 +16,7 @@ import { maxRows } from "../../src/replicated/wire/rows.ts"
 import * as serve from "../../src/serve/limits.ts"
 import * as groups from "../../src/services/groups/limits.ts"
 import * as services from "../../src/services/limits.ts"
+import { textOf } from "./page.ts"
 
 const { standard } = machine
 const guestRoom = machine.guestShare * standard.answersLength
@@ -89,7 +89,7 @@ const inCode = {
   "commits kept for clusters that were given up": [machine.maxAbandonedCommits],
   "calls and reads that wait for locks": [machine.maxWaiters],
   "length of those that wait": [machine.maxWaitersLength],
-  "rows in a batch or a page of [`/v1/tables`](rows.md)": [maxRows],
+  "rows in a batch or a page of [`/v1/tables`](../../../../docs/rows.md)": [maxRows],
   "rows in a page of a table on the disk": [machine.maxPageRowsOnDisk],
   "milliseconds after which a page ends": [machine.pageMs],
   "characters after which a page ends": [machine.pageLength],
@@ -101,7 +101,7 @@ const inCode = {
   "archives that a node knows": [serve.maxArchives],
   "silence after which a node forgets an archive": [serve.maxArchiveSilenceMs],
   "log after which an archive gets a new base": [minLogBytes, maxLogBytes],
-  "a row of an [import](import-export.md)": [],
+  "a row of an [import](../../../docs/import-export.md)": [],
   "lines down to the header": [files.maxHeaderRow],
   "faults that a check names": [files.maxFaults],
   "columns of an export, before it writes whole rows": [files.maxColumns],
@@ -148,8 +148,20 @@ const numbersIn = (cell: string) =>
     ([, digits = "", unit = ""]) => Number(digits.replaceAll(",", "")) * (factors.get(unit) ?? 1),
   )
 
+/** The tables that the manual links to, since few readers need them. */
+const besideTheCode = [
+  "src/cli/backup/README.md#limits-of-archives",
+  "src/cli/files/README.md#limits",
+  "src/replicated/README.md#limits-of-transactions",
+  "src/replicated/machine/operator/README.md#limits",
+  "src/replicated/server/README.md#limits-of-connections",
+  "src/replicated/server/README.md#limits-of-guests",
+  "src/services/groups/README.md#limits",
+]
+
 it("every row of the manual's limits has the numbers of the code", () => {
-  const [tables = ""] = readFileSync("docs/limits.md", "utf8").split("## Capacity")
+  const [inManual = ""] = textOf("docs/limits.md").split("## Capacity")
+  const tables = [inManual, ...besideTheCode.map(textOf)].join("\n")
   const rows = Array.from(
     tables.matchAll(/^\| (?!what|-)(.+?) +\|(.+)\|$/gm),
     ([, what, cell = ""]) => [what, numbersIn(cell)],

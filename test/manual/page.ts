@@ -10,7 +10,7 @@ export const headingsOf = (text: string): ReadonlyArray<{ fragment: string; leve
   })
 
 /** The text of a page. With a fragment, as in `docs/security.md#tls`, only that section and its subsections. */
-const textOf = (page: string): string => {
+export const textOf = (page: string): string => {
   const [path = "", fragment] = page.split("#")
   const text = readFileSync(path, "utf8")
   if (fragment === undefined) return text
