@@ -122,3 +122,42 @@ it.each([
   expect(readdirSync(cwd)).not.toContain("charged")
   expect(out).toContain("The result of Charge was drawn from its Schemas")
 })
+
+/** A correct program. A drawn success of its job, without the job's call, would break its invariant. */
+const saga = `
+import { Effect, Result, Schema } from "effect"
+import { Rpc, RpcGroup } from "effect/rpc"
+import { Actor, Invariant, Job } from "@synod/synod"
+import { main } from "@synod/synod/cli"
+const Order = Actor.make("Order", {
+  rpcs: RpcGroup.make(Rpc.make("Place"), Rpc.make("Reserve", { payload: { secret: Schema.String } })),
+})
+const secret = "only the job knows this"
+const Reserve = Job.make("Reserve", {
+  payload: Schema.Null,
+  run: () => Effect.flatMap(Order.client, (order) => order().Reserve({ secret })),
+})
+const note = (order, word) => Effect.asVoid(order.update((words) => [...new Set([...words, word])]))
+const Server = Actor.implement(Order, {
+  state: Schema.Array(Schema.String),
+  initial: [],
+  uses: [Reserve],
+  handlers: {
+    Place: () => Reserve.enqueue(null),
+    Reserve: (given, order) => given.secret === secret ? note(order, "reserved") : Effect.void,
+  },
+  onResult: { Reserve: ({ result }, order) => Result.isSuccess(result) ? note(order, "placed") : Effect.void },
+})
+const isReserved = ({ value }) => !value.includes("placed") || value.includes("reserved")
+const invariants = [Invariant.make("it is reserved", [Server], ({ actors }) => [...actors].every(isReserved))]
+main({ services: [Server], invariants })`
+
+it("a day that fails after a drawn result says so, and is no finding if the job's code is known to do more", async () => {
+  const cwd = projectWith(saga)
+  const alone = await output(`${cwd}/main.ts`, ["simulate", "--service", "order", "--seed", "0", "--small"], cwd)
+  expect(alone.code, alone.err).toBe(1)
+  expect(alone.out).toMatch(/a job of Order ends with .*The result of Reserve was drawn from its Schemas/s)
+  const { code, err, out } = await output(`${cwd}/main.ts`, ["check", "--service", "order", "--minutes", "0.2"], cwd)
+  expect(code, out + err).not.toBe(1)
+  expect(out).toContain("the search has run the code of Reserve")
+})

@@ -63,7 +63,7 @@ const inWords = (finding: Finding, { showsStates }: Options): ReadonlyArray<stri
   const program = basename(Self.program())
   const imports = finding.imports.join(", ")
   const needed = finding.neededStandIns.join(", ")
-  const lack = `It runs no job's own code, so it fails only once you pass it standIns for ${needed}.`
+  const lack = `It runs no job's own code, so pass it standIns for ${needed} first.`
   return [
     finding.what,
     ...indented(finding.story),
@@ -110,6 +110,11 @@ class ActorsSearch implements Search {
     this.#context = context
   }
 
+  /** The jobs whose own code has made calls, or given a result that says something. */
+  get followedJobs(): ReadonlyArray<string> {
+    return this.#latest?.followedJobs ?? []
+  }
+
   next(): Work<number> | undefined {
     const [mode] = this.#modes
     if (this.#isBusy || mode === undefined) return undefined
@@ -144,6 +149,9 @@ class ActorsSearch implements Search {
       const job: ActorsJob = { search: "actors", seed: this.#options.from, followsJobs: mode.followsJobs }
       const report = yield* Effect.andThen(worker.say(job), worker.hear(Report, mark))
       if (report._tag === "Stuck") return yield* this.#afterStall(mode, report.handler)
+      // A scenario that cannot be played shows in the first turn, and its author should not wait for the verdict.
+      const obstacles = this.#latest === undefined ? report.verdict.filter(([section]) => section === "unfinished") : []
+      for (const [, text] of obstacles) yield* printNotice(`Not finished: ${text}`)
       this.#latest = report
       if (report.problem !== undefined) return yield* found(worker, report.problem, this.#options)
     })
@@ -184,7 +192,7 @@ export const actors = Effect.fnUntraced(function* (subjects: ReadonlyArray<Subje
   if (problem !== undefined) return yield* new Contradiction({ problem })
   const tested = program.services.filter(({ name }) => subjects.some(({ tested }) => tested?.service.name === name))
   if (!hasActors(tested)) return []
-  const search: Search = new ActorsSearch(
+  const search = new ActorsSearch(
     modesOf(program),
     options,
     yield* Effect.context<Process.Spawner | Scope.Scope>(),

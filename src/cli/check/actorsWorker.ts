@@ -30,6 +30,7 @@ export const Searched = Schema.TaggedStruct("Searched", {
   steps: Schema.Natural,
   reached: Schema.Natural,
   verdict: Schema.Array(Line),
+  followedJobs: Schema.Array(Schema.String),
   problem: Schema.optional(Schema.String),
 })
 export type Searched = typeof Searched.Type
@@ -72,7 +73,9 @@ export const searchActors = Effect.fnUntraced(function* (job: ActorsJob, asked: 
     found = turn.value
     const { reached, steps } = search
     const problem = found?.problem?.what
-    yield* Console.log(JSON.stringify(Searched.make({ steps, reached, verdict: search.verdict(), problem })))
+    const followedJobs = [...search.rules.jobs.followed]
+    const report = Searched.make({ steps, reached, verdict: search.verdict(), followedJobs, problem })
+    yield* Console.log(JSON.stringify(report))
     yield* asked
   }
   const finding = yield* findingOf(search.rules, found, `./${basename(Self.program())}`)

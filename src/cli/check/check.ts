@@ -81,8 +81,9 @@ const searchesOf = Effect.fnUntraced(function* (options: Options) {
   if (tests.length > 0 && nodes !== undefined) {
     gaps.push(["notJudged", "--nodes in conformance: each test has its size"])
   }
-  const simulated = runs("days") ? [yield* days({ ...options, ...ofDays, subjects }, from)] : []
   const ofActors = runs("actors") ? yield* actors(subjects, options) : []
+  const followedJobs = () => ofActors.flatMap((search) => search.followedJobs)
+  const simulated = runs("days") ? [yield* days({ ...options, ...ofDays, subjects }, from, followedJobs)] : []
   const finite = [...ofActors, ...yield* ofWorlds("exhaustive"), ...tests]
   const endless = [...simulated, ...yield* ofWorlds("guided")]
   return { finite, endless, gaps }

@@ -7,6 +7,7 @@ import { Duration, Effect, Number, Random, Struct } from "effect"
 import { counted } from "../../internal/counted.ts"
 import { type Choice, dayOf, Guide, simulate } from "../../testing/campaign/Guide.ts"
 import { Coverage, type Subject, Verdict } from "../../testing/campaign/mod.ts"
+import { afterDrawnResult } from "../../testing/campaign/services/jobs.ts"
 import { Dice } from "../../testing/faults/Dice.ts"
 import { Extensions } from "../Extensions.ts"
 import { announce, type Chosen, poolFor, report } from "../simulate.ts"
@@ -25,7 +26,8 @@ interface Tier {
   tookMs: number
 }
 
-export const days = Effect.fnUntraced(function* (options: Chosen, from: number) {
+/** `followedJobs` are those whose own code is known to make calls or to give certain results, which no day follows. */
+export const days = Effect.fnUntraced(function* (options: Chosen, from: number, followedJobs: () => Iterable<string>) {
   const priorities = yield* prioritiesOf(options.subjects)
   const program = yield* Extensions
   const subjects = [...priorities.first, ...priorities.later]
@@ -46,9 +48,12 @@ export const days = Effect.fnUntraced(function* (options: Chosen, from: number) 
     const searched = tier.guide.note(task, observed, Duration.toMillis(took))
     coverage = coverage.map((one) => one.subject === task.subject ? { ...Coverage.add(one, verdict), searched } : one)
     const found = () => new Found({ report: (withinMs) => report(verdict, options, pool, withinMs) })
-    if (!Verdict.isPassed(verdict)) yield* announce(verdict, options)
-    if (Verdict.isOnlyCostly(verdict)) search.minor ??= found()
-    else if (!Verdict.isPassed(verdict)) return yield* found()
+    const mayBeUnreal = [...followedJobs()].some((job) => verdict.judged?.[afterDrawnResult(job)] !== undefined)
+    if (!Verdict.isPassed(verdict) && !mayBeUnreal) {
+      yield* announce(verdict, options)
+      if (!Verdict.isOnlyCostly(verdict)) return yield* found()
+      search.minor ??= found()
+    }
     return Number.sumAll(coverage.map(({ searched }) => searched === undefined ? 0 : searched.states))
   })
   const isLatersTurn = () =>

@@ -12,9 +12,9 @@ import { replay } from "./search/rest.ts"
 import { shrink } from "./search/shrink.ts"
 import { importsOf, recordedStoryOf, testOf } from "./telling/test.ts"
 import { traceOf } from "./telling/trace.ts"
-import { followedInWords, statesInWords, storyInWords } from "./telling/words.ts"
+import { drawnInWords, followedInWords, statesInWords, storyInWords } from "./telling/words.ts"
 import { Rules, trapped } from "./world/Rules.ts"
-import { pathTo, type World } from "./world/World.ts"
+import type { World } from "./world/World.ts"
 
 const lines = Schema.Array(Schema.String)
 
@@ -32,22 +32,11 @@ export const Finding = Schema.Struct({
   /** The source of a test, and the names that it imports from the program. */
   test: Schema.String,
   imports: lines,
-  /** The jobs that need a stand-in before that test can fail. */
+  /** The jobs that need a stand-in before that test can tell whether the bug is fixed. */
   neededStandIns: lines,
   trace: Schema.String,
 })
 export type Finding = typeof Finding.Type
-
-const notesOnJobs = (world: World): ReadonlyArray<string> => {
-  const drawn = pathTo(world).flatMap(({ last: { event } }) =>
-    event._tag === "Ended" && event.isDrawn ? [event.job.entry.procedure] : []
-  )
-  return Array.from(
-    new Set(drawn),
-    (job) =>
-      `The result of ${job} was drawn from its Schemas. If the job cannot end so, or makes calls first, give it a stand-in.`,
-  )
-}
 
 const noteOnCluster = ({ depth }: World, difference: string | undefined): string => {
   const steps = depth === 1 ? "this step" : `these ${counted(depth, "step")}`
@@ -76,7 +65,7 @@ export const findingOf = Effect.fnUntraced(
       story: storyInWords(world),
       notes: world.depth === 0
         ? ["It is so before any call."]
-        : [...followedInWords(rules.jobs.unasked), ...notesOnJobs(world), noteOnCluster(world, difference)],
+        : [...followedInWords(rules.jobs.unasked), ...drawnInWords(world), noteOnCluster(world, difference)],
       states: statesInWords(world),
       test: testOf(rules, world, problem, module),
       imports: importsOf(rules),

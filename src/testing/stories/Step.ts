@@ -17,6 +17,8 @@ export interface Call {
   readonly payload: Schema.Json
   /** What the middleware provides, by the keys of its services. */
   readonly caller?: Schema.JsonObject
+  /** The texts that it has once answered. If it answers others now, later steps use those. Default: none. */
+  readonly answered?: ReadonlyArray<string>
 }
 
 /** The next message from one actor to another arrives. The result of a job is a message from its actor to itself. */
@@ -78,6 +80,8 @@ export interface Story {
   readonly seed: number
   /** Jobs whose own code calls actors or returns a value. Unless they have a stand-in, they take only the steps below. Default: none. */
   readonly recordedJobs?: ReadonlyArray<string>
+  /** Whether it is about an invariant at rest. Its replay then fails if it cannot come to rest. Default: false. */
+  readonly isAtRest?: boolean
   readonly steps: ReadonlyArray<Step>
 }
 

@@ -8,7 +8,7 @@ import { checkOptions } from "../../internal/options.ts"
 import { type Actors, problemWithProgram } from "./Program.ts"
 import { replay } from "./search/rest.ts"
 import type { Story } from "./Step.ts"
-import { storyInWords } from "./telling/words.ts"
+import { drawnInWords, storyInWords } from "./telling/words.ts"
 import { Rules, trapped } from "./world/Rules.ts"
 
 const forms = { services: "array", invariants: "array", standIns: "array" } as const
@@ -34,6 +34,11 @@ export const replayStory: (program: Actors, story: Story) => Effect.Effect<void>
         throw new Error(`no client can make this call of ${stale.to[0]}.${stale.procedure} any more; update the story`)
       }
       const world = trapped(() => replay(rules, story))
-      if (world.problem !== undefined) throw new Error([world.problem.what, ...storyInWords(world)].join("\n  "))
+      const cure = "If a job has to go on, give it a stand-in."
+      const doubt = story.isAtRest === true && world.doubt !== undefined
+        ? `the story cannot judge ${world.doubt}. ${cure}`
+        : undefined
+      const what = world.problem?.what ?? doubt
+      if (what !== undefined) throw new Error([what, ...storyInWords(world), ...drawnInWords(world)].join("\n  "))
     },
   )

@@ -20,9 +20,11 @@ type Self = Actor.Self<typeof Debt, typeof State.Type>
 const Poll = Job.make("Poll", { payload: Schema.Finite, success: Schema.Boolean, run: () => Effect.succeed(true) })
 const Doomed = Job.make("Doomed", { payload: Schema.Null, run: () => Effect.void })
 const Echo = Job.make("Echo", { payload: Schema.Null, run: () => Effect.void })
+const Shaky = Job.make("Shaky", { payload: Schema.Int, run: () => Effect.void })
 const Draw = Job.make("Draw", { payload: Schema.Null, run: () => Effect.void })
 const isLucky = Effect.map(Random.next, (drawn) => drawn < 1e-6)
 const standIns = [
+  Job.standIn(Shaky, (needed, { attempt }) => attempt < needed ? Effect.fail("no") : Effect.void),
   Job.standIn(Echo, () => Effect.void),
   Job.standIn(Draw, () => Effect.flatMap(isLucky, (wins) => wins ? Effect.void : Effect.fail("no"))),
   Job.standIn(
@@ -61,6 +63,8 @@ const parts = {
   forgiveByLuck: (debt: Self) => forgiveIf(debt, isLucky),
   forgiveBehindMany: (debt: Self) =>
     Effect.andThen(Effect.replicateEffect(Debt.send(debt.key).Step(), 250), Debt.send(debt.key).Forgive()),
+  try7Times: () => Shaky.enqueue(7),
+  try20Times: () => Shaky.enqueue(20),
   echo: () => Echo.enqueue(null),
   draw: () => Draw.enqueue(null),
 }
@@ -75,7 +79,7 @@ const rulesOf = (owed: number, first: Parts, then: Parts) => {
   const Server = Actor.implement(Debt, {
     state: State,
     initial: { owed: 0, paid: 0 },
-    uses: [Poll, Doomed, Draw, Echo],
+    uses: [Poll, Doomed, Draw, Echo, Shaky],
     handlers: {
       Owe: (_, debt) => Effect.andThen(change(debt, owed, 0), all(first, debt)),
       Step: (_, debt) => Effect.flatMap(debt.state, ({ owed, paid }) => owed === paid ? Effect.void : all(then, debt)),
@@ -83,6 +87,7 @@ const rulesOf = (owed: number, first: Parts, then: Parts) => {
       Nothing: () => Effect.void,
     },
     onResult: {
+      Shaky: ({ payload, result }, debt) => Result.isSuccess(result) ? forgive(debt) : Shaky.enqueue(payload),
       Echo: () => Echo.enqueue(null),
       Draw: ({ result }, debt) => Result.isSuccess(result) ? forgive(debt) : Draw.enqueue(null),
       Poll: ({ payload, result }, debt) => Result.getOrElse(result, () => true) ? forgive(debt) : Poll.enqueue(payload),
@@ -119,6 +124,8 @@ it.each<[string, string, number, Parts, Parts]>([
   ["more messages at once than the limit of steps", "holds", 1, ["fanOut", "forgive"], []],
   ["a job that polls for ten seconds", "holds", 1, ["pollBriefly"], []],
   ["a job that polls for a day", "not judged", 1, ["pollLong"], []],
+  ["a job that succeeds at its seventh attempt", "holds", 1, ["try7Times"], []],
+  ["a job that needs more attempts than the search makes", "not judged", 1, ["try20Times"], []],
   ["a job that is set aside", "not judged", 1, ["doom"], []],
   ["a timer that changes nothing", "rest", 1, ["tick"], []],
   ["a timer that counts up to a number in its code", "not judged", -1, ["tick"], ["pay", "forgiveAt5000"]],

@@ -24,6 +24,14 @@ const prefix = resultProcedureOf("")
 export const jobOf = (rpc: Rpc.Any): string | undefined =>
   keysOf(rpc) !== undefined && rpc._tag.startsWith(prefix) ? rpc._tag.slice(prefix.length) : undefined
 
+/** A day that has failed after such a result lists this as not judged. */
+export const afterDrawnResult = (job: string): string =>
+  `the rest of a day in which the job ${job} got a drawn result that its own code may never give; give it a stand-in`
+
+/** The note for a failure that needs such a result. */
+export const drawnResultInWords = (job: string): string =>
+  `The result of ${job} was drawn from its Schemas. If the job cannot end so, or makes calls first, give it a stand-in.`
+
 /** The average time of an attempt whose result is drawn. */
 const attemptMs = 100
 

@@ -190,7 +190,8 @@ export class Caller {
     for (const [place, [drawn, name]] of leavesOf(part).entries()) {
       const field = (name || offer.type).toLowerCase()
       for (let tries = 0; tries < maxTries; tries++) {
-        const value = this.#date(drawn, name, nowMs) ?? this.#valueOf(offer, [drawn, field], own, depth)
+        const value = this.#digits(drawn, tries) ?? this.#date(drawn, name, nowMs) ??
+          this.#valueOf(offer, [drawn, field], own, depth)
         const trial = `${name} ${value}`
         if (refused.has(trial)) continue
         let index = 0
@@ -203,6 +204,12 @@ export class Caller {
       }
     }
     return filled
+  }
+
+  /** A small number for the last try at a field that refuses other texts than digits, as that of a BigInt does. */
+  #digits(drawn: Leaf, tries: number): Leaf | undefined {
+    const isBigInt = tries === maxTries - 1 && typeof drawn === "string" && /^-?\d+$/.test(drawn)
+    return isBigInt ? `${pick(this.#dice, this.#numbers)}` : undefined
   }
 
   /** A date near the present, if the field seems to take one. */

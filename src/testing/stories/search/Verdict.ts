@@ -28,7 +28,7 @@ export const provenBy = ({ calls: menu, proven }: Exhaustive, { program, unjudge
     `  in every order of ${length} of these calls, and of their messages, timers and jobs (${states}):`,
     ...Map.groupBy(menu, kindOf).values().map((alike) => `    ${alike.map(callInWords).join(", ")}`),
     `  with at most ${bounds.timers} timers or waits for a timer, one repeated job at a time, and one seed for Random;`,
-    "  no other time passes unless a job waits, and no call is repeated after its key has expired;",
+    "  no other time passes unless a job waits, Clock shows the date, and no call is repeated after its key has expired;",
     "  a job's own code loses at most one call or answer per attempt, and a stand-in none;",
     "  no call arrives after its job has stopped waiting for it, and only a cancellation runs an attempt's finalizers early",
   ]
@@ -82,7 +82,7 @@ export class Gaps {
       ...this.#setAside.values().map((name) => `a retry of the message ${name}, which can fail and be set aside`),
       ...expired.values().map((name) => `a repeat of ${name} after its key has expired, which would count again`),
       ...jobsOf(program).difference(this.#succeededJobs).values()
-        .map((job) => `what follows a success of the job ${job}, which has never had one`),
+        .map((job) => `what follows a success of the job ${job}, which has never had one; a stand-in can give it one`),
       ...jobs.defects.entries().map(([job, defect]) => `the job ${job} after its stand-in has died: ${defect}`),
       ...ofJobs,
       ...unjudged,

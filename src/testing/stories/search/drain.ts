@@ -24,8 +24,8 @@ export interface Patience {
 
 export const fullPatience: Patience = { steps: 1000, timers: 1500, isTrial: false }
 
-/** A job that keeps failing is given up after so many attempts. */
-const maxAttempts = 5
+/** A job that keeps failing is given up after so many attempts, as by its default retries. */
+const maxAttempts = 11
 
 /** How many steps of endless work a story shows. */
 export const shownSteps = 6
@@ -84,12 +84,15 @@ const outlastsTimers = (rules: Rules, from: World, dice: Dice, steps: number): b
   return world !== undefined && !isQuiet(work(rules, world, dice, steps))
 }
 
+/** A real retry comes after a pause, and may come more often than here. */
+const isRetry = ({ last: { event } }: Reached): boolean => event._tag === "Restarted"
+
 /**
  * Whether one of the `earlier` worlds has come back, although all its work has run, and neither time nor chance has had a
  * part since `middle`. A counter is no circle, since its handler may stop at any number.
  */
 const isCircle = (rules: Rules, earlier: ReadonlyArray<World>, middle: World, last: World): boolean =>
-  last.nowMs === middle.nowMs && !hasDrawn(rules, middle, last) &&
+  last.nowMs === middle.nowMs && !hasDrawn(rules, middle, last) && !pathTo(last, middle.depth).some(isRetry) &&
   earlier.some((one) => repeats(one, last) && haveAllRun(contents(one).waiting.filter(isWork), one, last))
 
 const namesIn = (worlds: ReadonlyArray<Reached>): string => {

@@ -12,6 +12,7 @@ import { firing, nextTimers, type Rules } from "../world/Rules.ts"
 import { contents, pathTo, type Problem, type Reached, type World } from "../world/World.ts"
 import { hasDrawn, haveAllRun, onlyAges, onlyCounts } from "./circles.ts"
 import { drain, fullPatience, isQuiet, leap, leapMs, type Patience, timersOf } from "./drain.ts"
+import { Renaming } from "./Renaming.ts"
 
 /** How many timers fire if the invariants hold meanwhile. */
 const usualTimers = 6
@@ -75,8 +76,9 @@ const endOfStory = (broken: ReadonlyArray<World>): World | undefined => {
 
 /** Notes that a world which is not at rest breaks an invariant, so that no verdict claims it. */
 const giveUp = (rules: Rules, world: World, { name }: Problem, reason: string): World => {
-  rules.unjudged.add(`the invariant "${name}", which was still broken when ${reason}`)
-  return world
+  const doubt = `the invariant "${name}", which was still broken when ${reason}`
+  rules.unjudged.add(doubt)
+  return { ...world, doubt }
 }
 
 /**
@@ -111,6 +113,11 @@ export const settle = (rules: Rules, from: World, patience: Patience = fullPatie
 /** Takes those steps of a story that are possible, and comes to rest. It stops at the first problem. */
 export const replay = (rules: Rules, { seed, steps }: Story): World => {
   let world = rules.start(seed)
-  for (const step of steps) if (world.problem === undefined) world = rules.take(world, step) ?? world
+  const ids = new Renaming()
+  for (const step of steps) {
+    const next = world.problem === undefined ? rules.take(world, ids.of(step)) : undefined
+    if (next !== undefined && step._tag === "Call") ids.learn(step.answered ?? [], next)
+    world = next ?? world
+  }
   return settle(rules, world)
 }

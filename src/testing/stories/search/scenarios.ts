@@ -19,11 +19,13 @@ export interface Played {
   readonly obstacle: string | undefined
 }
 
-/** The most timers that fire on time during one sleep. Later ones are late. */
-const maxTimers = 50
+/** The most timers that fire during one sleep. */
+const maxTimers = 2000
 
 /** The results of jobs are drawn, and a scenario may need other ones. So it gets several seeds. */
 const seeds = 8
+
+const tooLong = `more than ${maxTimers} timers fire during one of its sleeps; sleep for a shorter time`
 
 const obstacleIn = (outcome: Outcome): string | undefined => {
   if ("why" in outcome) return outcome.why
@@ -31,12 +33,14 @@ const obstacleIn = (outcome: Outcome): string | undefined => {
   return `it fails with ${Formatter.format(Cause.squash(outcome.exit.cause))}`
 }
 
-const sleep = (rules: Rules, from: World, untilMs: number, dice: Dice): World => {
+/** `undefined` if too many timers are due. */
+const sleep = (rules: Rules, from: World, untilMs: number, dice: Dice): World | undefined => {
   let world = from
-  for (let fired = 0; fired < maxTimers && world.problem === undefined; fired++) {
+  for (let fired = 0; world.problem === undefined; fired++) {
     const due = nextTimers(world).find(({ entry: { dateMs } }) => dateMs !== null && dateMs <= untilMs)
     const next = due && rules.take(world, firing(due))
     if (next === undefined) break
+    if (fired === maxTimers) return undefined
     world = drain(rules, next, dice)
   }
   return world.problem ? world : rules.take(world, { _tag: "Wait", ms: untilMs - world.nowMs }) ?? world
@@ -49,9 +53,13 @@ const playWith = (rules: Rules, scenario: Scenarios[string], seed: number): Play
   const outcome = runAlone(scenario, {
     chance: new Chance(seed),
     nowMs: () => world.nowMs,
-    sleepUntil: (dateMs) => world = sleep(rules, world, dateMs, dice),
+    sleepUntil: (dateMs) => {
+      const later = refusal === undefined ? sleep(rules, world, dateMs, dice) : undefined
+      if (later === undefined) refusal ??= tooLong
+      world = later ?? world
+    },
     answer: ([{ call, context }]) => {
-      if (world.problem !== undefined) return undefined
+      if (world.problem !== undefined || refusal !== undefined) return undefined
       const request = admit(rules.catalog, call, context)
       const next = typeof request === "string" ? undefined : rules.take(world, callOf(rules.catalog, request))
       if (next?.last.event._tag !== "Called") {
@@ -68,8 +76,8 @@ const playWith = (rules: Rules, scenario: Scenarios[string], seed: number): Play
 /** The first way through a scenario that reaches its end, or a problem. */
 export const play = (rules: Rules, scenario: Scenarios[string]): Played => {
   let played = playWith(rules, scenario, 0)
-  for (let seed = 1; seed < seeds && played.obstacle !== undefined && played.world.problem === undefined; seed++) {
-    played = playWith(rules, scenario, seed)
-  }
+  const mayGoBetter = ({ obstacle, world }: Played) =>
+    obstacle !== undefined && obstacle !== tooLong && world.problem === undefined
+  for (let seed = 1; seed < seeds && mayGoBetter(played); seed++) played = playWith(rules, scenario, seed)
   return played
 }

@@ -3,12 +3,13 @@
  *
  * @module
  */
-import { Array as Arr, Number, Record, type Schema } from "effect"
-import { type Leaf, leavesOf, mapLeaves } from "../../campaign/services/randomCalls.ts"
-import { type Address, nameOf, placeOf, type Step } from "../Step.ts"
+import { Number, Predicate, Record, type Schema } from "effect"
+import { type Leaf, leavesOf } from "../../campaign/services/randomCalls.ts"
+import { nameOf, placeOf, type Step } from "../Step.ts"
 import type { Rules } from "../world/Rules.ts"
 import { pathTo, type Reached, storyOf, type World } from "../world/World.ts"
 import { type Patience, shownSteps } from "./drain.ts"
+import { Renaming, replaced, textsAnswered } from "./Renaming.ts"
 import { replay, settle } from "./rest.ts"
 
 /** The most stories to try. */
@@ -36,24 +37,13 @@ function* cuts(lines: Lines): Generator<Lines> {
   }
 }
 
-/** A step with other values in its keys, its payload and its caller. */
-const replaced = (step: Step, values: ReadonlyMap<Leaf, Leaf>): Step => {
-  if (values.size === 0 || step._tag === "Wait") return step
-  const inJson = (json: Schema.Json) => mapLeaves(json, (leaf) => values.get(leaf) ?? leaf)
-  const inKey = ([type, key]: Address): Address => [type, inJson(key)]
-  if (step._tag === "Message") return { ...step, from: inKey(step.from), to: inKey(step.to) }
-  if (step._tag !== "Call") return { ...step, of: inKey(step.of) }
-  const caller = step.caller && { caller: Record.map(step.caller, inJson) }
-  return { ...step, to: inKey(step.to), payload: inJson(step.payload), ...caller }
-}
-
 const valuesOf = (step: Step): Schema.Json =>
   step._tag === "Call" ? [step.to[1], step.payload, step.caller ?? null] : null
 
 const leavesIn = (steps: ReadonlyArray<Step>): ReadonlyArray<Leaf> =>
   leavesOf(steps.map(valuesOf)).map(([leaf]) => leaf)
 
-const plainValues: ReadonlyArray<Leaf> = ["a", "b", "c", 1, 2, 3, 10, 100]
+const plainValues: ReadonlyArray<Leaf> = ["a", "b", "c", 1, 2, 3, 10, 100, "1"]
 
 const rankOf = (leaf: Leaf): number => plainValues.includes(leaf) ? plainValues.indexOf(leaf) : plainValues.length
 
@@ -69,25 +59,37 @@ function* plainer(lines: Lines): Generator<Lines> {
   }
 }
 
-/** Fewer steps count most, and then plainer values. */
-const isSimpler = (one: World, other: World): boolean =>
-  one.depth === other.depth ? oddnessOf(storyOf(one).steps) < oddnessOf(storyOf(other).steps) : one.depth < other.depth
+const fieldsOf = (json: Schema.Json): ReadonlyArray<string> => Predicate.isObject(json) ? Object.keys(json) : []
 
-const textsAnswered = ({ last: { event } }: Reached): ReadonlyArray<Leaf> =>
-  event._tag === "Called" && event.exit._tag === "Success"
-    ? leavesOf(event.exit.value).map(([leaf]) => leaf).filter((leaf) => typeof leaf === "string")
-    : []
+/** The lines without one field in all their callers. */
+function* leaner(lines: Lines): Generator<Lines> {
+  const callers = lines.flatMap(({ step }) => step._tag === "Call" ? Object.values(step.caller ?? {}) : [])
+  for (const field of new Set(callers.flatMap(fieldsOf))) {
+    const without = (json: Schema.Json) => fieldsOf(json).includes(field) ? Record.remove(Object(json), field) : json
+    const lean = (step: Step) =>
+      step._tag === "Call" && step.caller ? { ...step, caller: Record.map(step.caller, without) } : step
+    yield lines.map(({ earlier, step }) => ({ earlier, step: lean(step) }))
+  }
+}
+
+/** Fewer steps count most, then plainer values, and then a shorter text. */
+const isSimpler = (one: World, other: World): boolean => {
+  const own = storyOf(one).steps
+  const others = storyOf(other).steps
+  return (one.depth - other.depth || oddnessOf(own) - oddnessOf(others) ||
+    JSON.stringify(own).length - JSON.stringify(others).length) < 0
+}
 
 /** Takes the steps that are possible. If a call returns another id than before, later steps use that. */
 const follow = (rules: Rules, start: World, lines: Lines): World => {
-  const ids = new Map<Leaf, Leaf>()
+  const ids = new Renaming()
   let world = start
   for (const { earlier, step } of lines) {
     if (world.problem !== undefined) break
     const isAsBefore = earlier.last.before === world && earlier.last.step === step && earlier.problem === undefined
-    const next = isAsBefore ? earlier : rules.take(world, replaced(step, ids))
+    const next = isAsBefore ? earlier : rules.take(world, ids.of(step))
     if (next === undefined) continue
-    for (const [old, id] of Arr.zip(textsAnswered(earlier), textsAnswered(next))) if (old !== id) ids.set(old, id)
+    ids.learn(textsAnswered(earlier), next)
     world = next
   }
   return world
@@ -115,11 +117,13 @@ export const shrink = (rules: Rules, found: World): World => {
   const simplerThan = (least: World, candidates: (lines: Lines) => Iterable<Lines>): World | undefined => {
     for (const lines of candidates(linesOf(least))) {
       if (trials++ >= maxTrials) break
+      if (!lines.every(({ step }) => step._tag !== "Call" || rules.accepts(step))) continue
       const world = settle(rules, follow(rules, start, lines), patienceFor(least))
       if (isSame(world) && isSimpler(world, least)) return world
     }
   }
-  const improve = (least: World) => simplerThan(least, cuts) ?? simplerThan(least, plainer)
+  const improve = (least: World) =>
+    simplerThan(least, cuts) ?? simplerThan(least, leaner) ?? simplerThan(least, plainer)
   const better: Array<World> = []
   for (let world = improve(found); world !== undefined; world = improve(world)) better.push(world)
   // A trial has less patience than a replay.

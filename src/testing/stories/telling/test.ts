@@ -5,9 +5,10 @@
  */
 import { type Schema, Struct } from "effect"
 import { isArray } from "../../../trace/words.ts"
+import { textsAnswered } from "../search/Renaming.ts"
 import type { Step, Story } from "../Step.ts"
 import type { Rules } from "../world/Rules.ts"
-import { pathTo, type Problem, type Reached, type World } from "../world/World.ts"
+import { pathTo, type Problem, type Reached, storyOf, type World } from "../world/World.ts"
 
 /** JSON as an author would write it in TypeScript. */
 const literal = (json: Schema.Json): string => {
@@ -34,11 +35,20 @@ const stepsOf = ({ jobs }: Rules, { last: { before, event, step }, nowMs }: Reac
   return [...sleep, { ...step, call: { ...call, answer: event._tag === "Lost" ? null : event.exit } }]
 }
 
+/** Notes the answer to a client's call if the story uses one of its texts only later, as it would an id. */
+const withAnswer = (step: Step, at: Reached, all: ReadonlyArray<Step>): Step => {
+  const answered = textsAnswered(at)
+  const isIn = (steps: ReadonlyArray<Step>, text: string) => JSON.stringify(steps).includes(JSON.stringify(text))
+  const isId = (text: string) => !isIn(all.slice(0, at.depth), text) && isIn(all.slice(at.depth), text)
+  return step._tag === "Call" && answered.some(isId) ? { ...step, answered } : step
+}
+
 /** The story of a world in a form that needs no job's own code. */
 export const recordedStoryOf = (rules: Rules, world: World): Story => ({
   seed: world.seed,
   recordedJobs: [...rules.jobs.followed].sort(),
-  steps: pathTo(world).flatMap((one) => stepsOf(rules, one)),
+  ...world.problem?.kind === "rest" && { isAtRest: true },
+  steps: pathTo(world).flatMap((one) => stepsOf(rules, one).map((step) => withAnswer(step, one, storyOf(world).steps))),
 })
 
 /** The options of `main` that the test imports. */
@@ -54,7 +64,7 @@ const titleOf = ({ kind, name }: Problem): string =>
 /** The source of the test. `module` is the path from which it imports the program. */
 export const testOf = (rules: Rules, world: World, problem: Problem, module: string): string => {
   const imports = importsOf(rules).join(", ")
-  const { recordedJobs = [], seed, steps } = recordedStoryOf(rules, world)
+  const { isAtRest = false, recordedJobs = [], seed, steps } = recordedStoryOf(rules, world)
   const ofJobs = [
     "    // The code of these jobs does not run here. If you fix the bug in one, give it a stand-in.",
     `    recordedJobs: ${literal(recordedJobs)},`,
@@ -68,6 +78,7 @@ export const testOf = (rules: Rules, world: World, problem: Problem, module: str
     `test(${JSON.stringify(titleOf(problem))}, () =>`,
     `  replayStory({ ${imports} }, {`,
     `    seed: ${seed},`,
+    ...isAtRest ? ["    isAtRest: true,"] : [],
     ...recordedJobs.length > 0 ? ofJobs : [],
     "    steps: [",
     ...steps.map((step) => `      ${literal(JSON.parse(JSON.stringify(step)))},`),

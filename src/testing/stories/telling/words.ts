@@ -7,6 +7,7 @@ import { Duration, type Schema } from "effect"
 import { resultProcedureOf } from "../../../actors/admin.ts"
 import type { Exit } from "../../../replicated/wire/messages.ts"
 import { words } from "../../../trace/words.ts"
+import { drawnResultInWords } from "../../campaign/services/jobs.ts"
 import { type Address, type Call, nameOf, type Step } from "../Step.ts"
 import { fieldOf, placeOfWaiting, states, type Waiting } from "../world/Contents.ts"
 import { isSuccess } from "../world/Jobs.ts"
@@ -203,3 +204,11 @@ export const followedInWords = (jobs: ReadonlySet<string>): ReadonlyArray<string
     `For lack of a stand-in, the search has run the code of ${[...jobs].sort().join(", ")} up to its first promise.`,
     "That was in a sandbox, which can read files, but cannot write any, use the network or start a process.",
   ]
+
+/** A note on each job whose result in this story was drawn. */
+export const drawnInWords = (world: World): ReadonlyArray<string> => {
+  const drawn = pathTo(world).flatMap(({ last: { event } }) =>
+    event._tag === "Ended" && event.isDrawn ? [event.job.entry.procedure] : []
+  )
+  return Array.from(new Set(drawn), drawnResultInWords)
+}

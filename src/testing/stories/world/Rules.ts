@@ -166,7 +166,8 @@ export class Rules {
     const request = requestOf(this.catalog, call)
     const found = request && this.#machine.find(request.service, request.procedure)
     return request !== undefined && typeof found === "object" &&
-      Exit.isSuccess(found.procedure.payload.decode(request.payload))
+      Exit.isSuccess(found.procedure.payload.decode(request.payload)) &&
+      (call.caller === undefined || typeof found.service.service.provided.decode(call.caller) !== "string")
   }
 
   /** The steps that deliver a message. One to a type that the program lacks waits for ever. */

@@ -108,6 +108,8 @@ export interface World {
   readonly depth: number
   readonly last?: Move | undefined
   readonly problem?: Problem | undefined
+  /** An invariant at rest that it breaks, and why it has not come to rest. */
+  readonly doubt?: string | undefined
 }
 
 /** A world that a step has led to. */

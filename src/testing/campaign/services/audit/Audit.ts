@@ -19,7 +19,7 @@ import { drop } from "../../../faults/drop.ts"
 import { localeUsedBy } from "../../../simulation/RealWorldTraps.ts"
 import type { ClientOperations, Stage } from "../../Subject.ts"
 import type { Judged } from "../../Verdict.ts"
-import { drawEnding, jobOf } from "../jobs.ts"
+import { afterDrawnResult, drawEnding, drawnResultInWords, jobOf } from "../jobs.ts"
 import { type Leaf, leavesOf, mapLeaves, mayBeRefusal, RandomCaller, type Samples } from "../randomCalls.ts"
 import type { Suite } from "../Suite.ts"
 import { type Calls, type ClientCall, type HandlerAnswer, isSame, keyOf, mismatchesOf } from "./Calls.ts"
@@ -30,6 +30,7 @@ import {
   type Failure,
   failureInWords,
   harm,
+  jobsBehind,
   partsOf,
   type Step,
   stepsAsOperations,
@@ -209,6 +210,8 @@ export class Audit {
   /** A use of the machine's locale fails no day, since it is the same on all simulated nodes. */
   #locale: Error | undefined
   #hasFailed = false
+  /** The jobs whose drawn results the failure needs. */
+  #drawnJobs: ReadonlyArray<string> = []
 
   constructor(evidence: Evidence, stage: Stage) {
     const { journal, suite: { invariants, services } } = evidence
@@ -270,6 +273,7 @@ export class Audit {
       ...samples && { "a further call without a cluster": this.#madeAlone },
       ...Object.fromEntries(expected.map((what) => [what, this.#counts.get(what) ?? 0])),
       ...Object.fromEntries(ofServices),
+      ...Object.fromEntries(this.#drawnJobs.map((job) => [afterDrawnResult(job), 0])),
       ...liveChecksOf(followed, this.#live.counts),
       ...Object.fromEntries(this.#guarded.values().map((name) => [`an answer of ${name} after its middleware`, 0])),
       ...Object.fromEntries(
@@ -380,7 +384,10 @@ export class Audit {
     const smallest = fewestCalls({ ...this.#program, limits: this.#replay.limits }, failure)
     // The steps hold a repeated call twice, but only a fault has repeated it.
     const needsNoFault = smallest !== undefined && failure.where !== "sessions"
-    this.#fail([failureInWords(failure, smallest), ...notes].join("\n"), failure.kind, atMs, needsNoFault)
+    const known = new Set(this.#evidence.suite.standIns.map(({ job }) => job.name))
+    this.#drawnJobs = [...jobsBehind(smallest ?? failure).difference(known)]
+    const lines = [failureInWords(failure, smallest), ...notes, ...this.#drawnJobs.map(drawnResultInWords)]
+    this.#fail(lines.join("\n"), failure.kind, atMs, needsNoFault)
     return smallest ?? failure
   }
 

@@ -4,6 +4,7 @@
  * @module
  */
 import { Exit } from "effect"
+import { resultProcedureOf } from "../../../../actors/admin.ts"
 import type { Entry } from "../../../../actors/Outbox.ts"
 import { counted } from "../../../../internal/counted.ts"
 import type { Key } from "../../../../model/table/Key.ts"
@@ -91,8 +92,11 @@ export const exitInWords = (exit: messages.Exit): string => {
 const entryInWords = (call: Call): string =>
   callInWords(call) + (call.provided === undefined ? "" : ` with ${short(words(call.provided))}`)
 
-const ranInWords = ({ call, exit }: Ran): string =>
-  call.service === Wire.service ? "it commits" : `${entryInWords(call)}: ${exitInWords(exit)}`
+const ranInWords = ({ call, exit }: Ran): string => {
+  if (call.service === Wire.service) return "it commits"
+  if (call.procedure !== "_finish") return `${entryInWords(call)}: ${exitInWords(exit)}`
+  return `a job of ${call.service} ends with ${short(words(JSON.parse(Object(call.payload).result)))}`
+}
 
 const rowInWords = ([where, key, entry]: HandledRow): string => {
   if (entry === undefined) return `${where} for the row ${short(words(key))}`
@@ -140,6 +144,13 @@ export const failureInWords = (first: Failure, smallest: Failure | undefined): s
     ...states.map((state) => `The ${stateInWords(state)}`),
     ...secondStates.map((state) => `On the second machine, the ${stateInWords(state)}`),
   ].join("\n")
+}
+
+/** The jobs whose results have reached their actors on the way to a failure. */
+export const jobsBehind = ({ steps }: Failure): ReadonlySet<string> => {
+  const prefix = resultProcedureOf("")
+  const procedures = steps.flatMap(({ rows = [] }) => rows).flatMap(([, , entry]) => entry?.procedure ?? [])
+  return new Set(procedures.filter((name) => name.startsWith(prefix)).map((name) => name.slice(prefix.length)))
 }
 
 /** A report without the lines in which `failureInWords` shows whole states. */
