@@ -157,6 +157,16 @@ alone("a call with a primary key takes effect once per actor, for an hour", [til
   expect(yield* pay("a", "x")).toBe(3)
 })
 
+const careless = Actor.implement(Till, {
+  state: Schema.Struct({ count: Schema.Int }),
+  initial: { count: 0 },
+  handlers: { Pay: (_, till) => Effect.map(till.state, (state) => Object.assign(state, { count: 5 }).count) },
+})
+
+alone("a handler that changes its state in place dies, as it does in a test cluster", [careless], function* () {
+  expect(String(yield* Effect.exit((yield* Till.client)("a").Pay({ id: "x" })))).toContain("changed its state in place")
+})
+
 const Hall = Actor.make("Hall", { key: Schema.String, rpcs: RpcGroup.make(Rpc.make("Enter")) })
 
 alone("what needs more than the test has is refused with the cure", [room([Hall])], function* () {

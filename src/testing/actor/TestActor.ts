@@ -14,6 +14,7 @@ import type { State } from "../../actors/Type.ts"
 import type { Actor, JobTypes } from "../../actors/types.ts"
 import { messageOf } from "../../internal/messageOf.ts"
 import { checkOptions } from "../../internal/options.ts"
+import { isChangeInPlace } from "../../model/storable/freeze.ts"
 import * as Table from "../../model/Table.ts"
 import type { Procedure } from "../../replicated/client/calls.ts"
 import { refused, type Unavailable } from "../../replicated/client/errors.ts"
@@ -80,6 +81,11 @@ const standIn = ({ name, rpcs }: ReplicatedService.AnyContract, mailbox: Mailbox
 
 const cureOfLack = (name: string): string => `add ${name} to the services of TestActor.layer`
 
+/** As in a test cluster, a handler dies if it changes its state in place. */
+const refuseChange = (_: string, why: Error): void => {
+  if (isChangeInPlace(why.cause)) throw why
+}
+
 const origin = "test"
 
 /** Work that is due this soon gets its moment without a search of the outbox. */
@@ -110,7 +116,7 @@ class Machine extends LeaderEvaluator {
       if (where.includes(".onDue")) failures.push(`${where} died: ${messageOf(defect)}`)
     }
     const services = Array.from(all.values(), (one) => compile(one))
-    const empty = new StateMachine(services, onDefect, () => {}, onDefect, () => {}, { origin, run })
+    const empty = new StateMachine(services, onDefect, () => {}, refuseChange, () => {}, { origin, run })
     super(empty, new Map(), { overrunOf: () => undefined, isDeploying: () => false })
     this.mailboxes = mailboxes
     this.#failures = failures

@@ -40,7 +40,7 @@ const isOfPrimaryKey = (error: unknown): boolean =>
 /** The calls of a day, in the order in which they began. */
 export class Calls {
   readonly all: Array<ClientCall> = []
-  /** The latest read of each procedure outside a transaction, be it a query or a live query. */
+  /** The latest read of each procedure, be it a query or a live query. */
   readonly latestReads: Map<string, Procedure> = new Map()
   readonly #journal: Journal
 
@@ -84,7 +84,7 @@ export class Calls {
   }
 
   #noteRead(read: Procedure): void {
-    if (read.transaction === undefined) this.latestReads.set(`${read.service}.${read.procedure}`, read)
+    this.latestReads.set(`${read.service}.${read.procedure}`, read)
   }
 
   #note<A, E extends { readonly _tag: string }>(
