@@ -3,15 +3,8 @@
  *
  * @module
  */
+import { describe, describeReported, maySucceed } from "../model/clusters.ts"
 import type { Identity } from "../model/Identity.ts"
-
-const describe = (cluster: Identity | undefined): string =>
-  cluster === undefined ? "a cluster without an id" : `cluster "${cluster.name}" (${cluster.id ?? "no id yet"})`
-
-/** An operator may restore once more, from a backup that is older than the present cluster. */
-const succeeds = ({ ancestors, id }: Identity, present: Identity): boolean =>
-  !present.ancestors.some((ancestor) => ancestor === id) &&
-  ancestors.some((ancestor) => ancestor === present.id || present.ancestors.includes(ancestor))
 
 export class ClusterPin {
   /** The id that the latest hint has given for a partition. Without one, it trusts its first node. */
@@ -25,7 +18,7 @@ export class ClusterPin {
     const { chosen } = this
     if (!this.accepts(cluster)) {
       const own = chosen === undefined ? `the partition ${this.hinted}` : describe(chosen)
-      return `the node belongs to ${describe(cluster)}, not to ${own}; to change to it, load the page again`
+      return `the node belongs to ${describeReported(cluster)}, not to ${own}; to change to it, load the page again`
     }
     if (chosen !== undefined && chosen.id !== null && chosen.id !== cluster?.id) this.left.add(chosen.id)
     this.chosen = cluster ?? chosen
@@ -38,6 +31,6 @@ export class ClusterPin {
     if (chosen?.id === null) return cluster === undefined || cluster.name === chosen.name
     if (cluster === undefined || this.left.has(cluster.id)) return false
     if (hinted !== undefined && (cluster.id === hinted || cluster.ancestors.includes(hinted))) return true
-    return chosen !== undefined && (cluster.id === chosen.id || succeeds(cluster, chosen))
+    return chosen !== undefined && (cluster.id === chosen.id || maySucceed(cluster, chosen, this.left))
   }
 }

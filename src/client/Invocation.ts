@@ -11,7 +11,7 @@ export interface Invocation extends Pick<Query, "service" | "procedure" | "paylo
   readonly target: string
 }
 
-/** What has become of a request: the exit of its procedure, or why there is none. */
+/** The handler's answer to a request, or the error that says why it has none. */
 export type Result = Exit | SynodError<never>
 
 export const nameOf = ({ procedure, service }: Invocation): string => `${service}.${procedure}`

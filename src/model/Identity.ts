@@ -6,6 +6,9 @@
  * @module
  */
 import { Schema } from "effect"
+import { describe } from "./clusters.ts"
+
+export { describe }
 
 const ancestors = Schema.Array(Schema.String)
 
@@ -21,9 +24,6 @@ export const Identity = Schema.Struct({
   ancestors,
 })
 export type Identity = typeof Identity.Type
-
-/** Names a cluster in a message. */
-export const describe = ({ id, name }: Identity): string => `cluster "${name}" (${id ?? "no id yet"})`
 
 /** Whether two nodes may be of one cluster. */
 export const mayBeSame = (one: Identity, other: Identity): boolean =>

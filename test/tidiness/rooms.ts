@@ -117,7 +117,7 @@ export const rooms: ReadonlyArray<Room> = [
   room("replicated/server", ["replicated/replica", "replicated/wire", ...contracts]),
   room("replicated", wings),
   room("client/optimistic", []),
-  // Only types come from the wire and the model. A test bundles the entry, and finds neither Effect nor a node's code in it.
+  // It takes only types and plain functions from the wire and the model. A test bundles the entry, and finds neither Effect nor a node's code in it.
   room("client", ["tokens", "replicated/wire", "model"]),
   room("react", ["client", "client/optimistic"]),
   room("atom", ["client/optimistic", "replicated/client", "model"]),

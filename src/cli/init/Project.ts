@@ -27,6 +27,21 @@ export type Line = readonly [command: string, comment: string]
 
 export type Task = readonly [name: string, onNode: string, onDeno: string, comment: string]
 
+/** The tasks that check a project. */
+export const checks: ReadonlyArray<Task> = [
+  ["test", "node --test", "deno test -A", "the tests"],
+  ["types", "tsc", "deno check", "the types"],
+  ["check", "node main.ts check", "deno run -A main.ts check", "two minutes of simulated faults"],
+]
+
+/** The task that starts a cluster with the variables of `.env`. */
+export const start = (comment: string): Task => [
+  "start",
+  "node --env-file-if-exists=.env main.ts start",
+  "deno run -A --env-file main.ts start",
+  comment,
+]
+
 export const effect = "4.2.3"
 
 /** Where a project with the tarball has the manual. */

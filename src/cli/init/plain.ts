@@ -7,6 +7,7 @@ import { release } from "../../serve/version.ts"
 import * as Containers from "../containers.ts"
 import {
   block,
+  checks,
   compilerOptions,
   effect,
   type Files,
@@ -20,20 +21,14 @@ import {
   npmCommands,
   onBothRuntimes,
   type Project,
+  start,
   type Task,
 } from "./Project.ts"
 
 const tasks: ReadonlyArray<Task> = [
-  [
-    "start",
-    "node --env-file-if-exists=.env main.ts start",
-    "deno run -A --env-file main.ts start",
-    "a cluster of three nodes on this machine",
-  ],
+  start("a cluster of three nodes on this machine"),
   ["client", "node client.ts", "deno run -A client.ts", "calls it, from another terminal"],
-  ["test", "node --test", "deno test -A", "the tests"],
-  ["types", "tsc", "deno check", "the types"],
-  ["check", "node main.ts check", "deno run -A main.ts check", "two minutes of simulated faults"],
+  ...checks,
   ["dev", "node main.ts dev", "deno run -A main.ts dev", "in place of start: one node that restarts after each edit"],
 ]
 

@@ -6,6 +6,7 @@
 import * as Containers from "../containers.ts"
 import {
   block,
+  checks,
   compilerOptions,
   forAgents,
   ignoreFiles,
@@ -16,6 +17,7 @@ import {
   npmCommands,
   onBothRuntimes,
   type Project,
+  start,
   type Task,
 } from "./Project.ts"
 
@@ -37,16 +39,9 @@ const tasksOf = (name: string): ReadonlyArray<Task> => [
     "deno run -A main.ts dev -- deno run -A npm:vite",
     "a node and Vite; open http://localhost:5173",
   ],
-  ["test", "node --test", "deno test -A", "the tests"],
-  ["types", "tsc", "deno check", "the types"],
-  ["check", "node main.ts check", "deno run -A main.ts check", "two minutes of simulated faults"],
+  ...checks,
   ["build", "vite build", "deno run -A npm:vite build", "the page, in dist"],
-  [
-    "start",
-    "node --env-file=.env main.ts start",
-    "deno run -A --env-file main.ts start",
-    "three nodes that serve the built page; needs a provider",
-  ],
+  start("three nodes that serve the built page; needs a provider"),
   ["image", `docker build --tag ${name} .`, `docker build --tag ${name} .`, "an image with the node and the page"],
 ]
 

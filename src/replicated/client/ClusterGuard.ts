@@ -4,6 +4,7 @@
  * @module
  */
 import type { Timers } from "../../internal/time/Timers.ts"
+import { describeReported, maySucceed } from "../../model/clusters.ts"
 import * as Identity from "../../model/Identity.ts"
 import { AskStatus } from "../wire/messages.ts"
 import { cureOfBalancer } from "../wire/wording.ts"
@@ -125,21 +126,15 @@ export class ClusterGuard {
   private isCandidate(cluster: Identity.Identity): boolean {
     const { chosen } = this
     if (chosen === undefined) return true
-    return chosen.id === null ? cluster.name === chosen.name && cluster.id !== null : this.maySucceed(cluster, chosen)
-  }
-
-  /** An operator may restore once more, from a backup that is older than the chosen cluster. */
-  private maySucceed({ ancestors, id }: Identity.Identity, chosen: Identity.Identity): boolean {
-    if (id === chosen.id || this.left.has(id) || chosen.ancestors.some((ancestor) => ancestor === id)) return false
-    return ancestors.some((ancestor) => ancestor === chosen.id || chosen.ancestors.includes(ancestor))
+    if (chosen.id === null) return cluster.name === chosen.name && cluster.id !== null
+    return maySucceed(cluster, chosen, this.left)
   }
 
   private problemWith(cluster: Identity.Identity | undefined): string | undefined {
     const { chosen, wanted } = this
     if (wanted !== undefined && (cluster === undefined || !this.isWanted(cluster))) {
-      return `it belongs to ${
-        cluster === undefined ? "a cluster without an id" : Identity.describe(cluster)
-      }, not to "${wanted}": correct the option "cluster" (synod: --cluster), or the address`
+      return `it belongs to ${describeReported(cluster)}, not to "${wanted}": ` +
+        'correct the option "cluster" (synod: --cluster), or the address'
     }
     const problem = chosen && Identity.mismatch(chosen, cluster)
     const mayBeBalanced = this.addresses().length === 1 && cluster !== undefined && cluster.name !== chosen?.name
