@@ -79,12 +79,16 @@ it("serves each edit with the same data, and keeps broken, unfit and unconfirmed
 const withVariables = `
 import process from "node:process"
 import { Config, Effect, Layer } from "effect"
+import { Rpc, RpcGroup } from "effect/rpc"
+import { Actor, NeedsToken } from "@synod/synod"
 import { main } from "@synod/synod/cli"
 import { word } from "./shared/word.ts"
 
 if (process.env.EARLY === undefined) throw new Error("EARLY is needed as the program loads")
 const say = Effect.flatMap(Config.String("LATE"), (late) => Effect.log(["says", word, late, process.env.OF_SHELL].join()))
-main({ routes: Layer.effectDiscard(say) })
+const Door = Actor.make("Door", { rpcs: RpcGroup.make(Rpc.make("Knock").annotate(NeedsToken, true)) })
+const door = Actor.implement(Door, { open: word === "open", handlers: { Knock: () => Effect.void } })
+main({ services: [door], routes: Layer.effectDiscard(say) })
 `
 
 it("reads .env, runs a command beside the node, and restarts only for what the program imports", async () => {
@@ -103,7 +107,9 @@ it("reads .env, runs a command beside the node, and restarts only for what the p
   await dev.printed(new RegExp(`beside: http://127.0.0.1:${port + 100}, token: \\.`))
   await dev.printed(/the environment variable LATE is not set/)
   expect(await after(save(".env", `${variables}LATE=late`), /leads/)).toContain("says,one,late,shell")
-  expect((await fetch(`http://127.0.0.1:${port + 100}/v1/kv`)).status).toBe(401)
+  const statusWith = async (headers = {}) => (await fetch(`http://127.0.0.1:${port + 100}/v1/kv`, { headers })).status
+  const withToken = { authorization: "Bearer a-token-that-is-long-enough" }
+  expect([await statusWith(), await statusWith(withToken)], "no actor is open").toEqual([200, 200])
 
   save("page/App.tsx", "export const page = 2")()
   const output = await after(save("shared/word.ts", "export const word = 'two'"), /says,two/)
@@ -111,6 +117,9 @@ it("reads .env, runs a command beside the node, and restarts only for what the p
 
   await after(save("shared/word.ts", "export { word } from './new.ts'"), /restarts after the next edit/)
   await after(save("shared/new.ts", "export const word = 'three'"), /says,three/)
+
+  await after(save("shared/new.ts", "export const word = 'open'"), /needs SYNOD_TOKEN[^]*leads/)
+  expect([await statusWith(), await statusWith(withToken)], "an actor is open").toEqual([401, 200])
 
   expect(await dev.stop()).toBe(130)
   expect((await execute("ps", ["-eww", "-o", "args="])).out).not.toContain(cwd)

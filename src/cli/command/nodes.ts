@@ -94,8 +94,8 @@ export const devCommand = Command.make(
 
 export const devNodeCommand = Command.make(
   devNodeName,
-  devFlags,
-  (options) => runCommand(Effect.flatMap(Modules.devNode, ({ run }) => run(options))),
+  { ...devFlags, tokens: Argument.variadic(argument("variable", "A token that has not come from .env")) },
+  ({ tokens, ...options }) => runCommand(Effect.flatMap(Modules.devNode, ({ run }) => run(options, tokens))),
 ).pipe(Command.unlisted)
 
 export const keysCommand = Command.make(

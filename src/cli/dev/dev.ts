@@ -61,7 +61,13 @@ const prepare = Effect.fnUntraced(function* (variables: DotEnv.Variables) {
     forceKillAfter: "300 millis",
   }).pipe(Scope.provide(scope))
   const run = ({ directory, migrate, port }: Options) => {
-    const words = [Self.devNodeName, `--directory=${directory}`, `--port=${port}`, ...migrate ? ["--migrate"] : []]
+    const words = [
+      Self.devNodeName,
+      `--directory=${directory}`,
+      `--port=${port}`,
+      ...migrate ? ["--migrate"] : [],
+      ...DotEnv.givenTokens,
+    ]
     const code = Effect.map(Effect.option(child.exitCode), Option.getOrUndefined)
     return Effect.andThen(Deferred.succeed(input, words.join("\0")), code)
   }
@@ -145,10 +151,7 @@ const keepRunning = Effect.fnUntraced(function* (project: string, inherited: Dot
 const greet = Effect.fnUntraced(function* (project: string, url: string, directory: string) {
   yield* Console.log(`Starting one node at ${url}, with its data in ${join(directory, nodeName)}.`)
   const file = DotEnv.find(project)
-  if (file !== undefined) {
-    const token = process.env.SYNOD_TOKEN === undefined ? "" : " Clients need SYNOD_TOKEN, unless an actor is open."
-    yield* Console.log(`It reads its variables from ${relative(".", file)}.${token}`)
-  }
+  if (file !== undefined) yield* Console.log(`It reads its variables from ${relative(".", file)}.`)
   yield* Console.log("It restarts after each edit of a file that the program imports. Press Ctrl-C to stop.")
 })
 

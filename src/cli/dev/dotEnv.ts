@@ -17,6 +17,15 @@ export type Variables = { readonly [name: string]: string | undefined }
 /** These say which deployed cluster a node belongs to. The node of `dev` belongs to none of them. */
 const ofDeployment = ["SYNOD_CLUSTER", "SYNOD_JOIN", "SYNOD_PARTITION"]
 
+const tokens = ["SYNOD_TOKEN", "SYNOD_OPERATOR_TOKEN"]
+
+/** The tokens that this process had before `.env` was read: from the shell, or from the runtime's `--env-file`. */
+export const givenTokens: ReadonlyArray<string> = tokens.filter((name) => process.env[name] !== undefined)
+
+/** Leaves out the tokens that are not among those given. */
+export const withOnlyTokens = (given: ReadonlyArray<string>, variables: Variables): Variables =>
+  Record.filter(variables, (_, name) => given.includes(name) || !tokens.includes(name))
+
 /** The parser takes anything before `=` for a name, so a stray character or line would hide a variable. */
 const problemWithName = (name: string): string | undefined => {
   if (/^[\w.-]+$/.test(name)) return undefined

@@ -11,11 +11,13 @@ import { makeDataDirectory, writing } from "../../internal/files.ts"
 import { watchHandlers } from "../../replicated/machine/service/unrun.ts"
 import { defaultProtocol } from "../../serve/settings/settings.ts"
 import { filesOf } from "../../storage/sqlite/files.ts"
+import { Extensions } from "../Extensions.ts"
 import { printWords } from "../output.ts"
 import { lineOf, ofSoleNode } from "../preflight.ts"
 import { serve } from "../serve.ts"
 import { isData } from "../start.ts"
 import { exitCodes, nodeName, type Options } from "./dev.ts"
+import * as DotEnv from "./dotEnv.ts"
 
 /** Copies the disk to where a further `dev --directory` finds it. */
 const keepCopy = Effect.fnUntraced(function* (directory: string) {
@@ -50,8 +52,21 @@ const check = Effect.fnUntraced(function* ({ directory, migrate }: Options) {
   return migrate ? yield* Effect.as(keepCopy(directory), undefined) : exitCodes.mustAsk
 })
 
+/**
+ * The variables that configure the node. The tokens in `.env` count only once a service is open, because a token is what tells
+ * its guests from other callers. Until then only this machine reaches the node, and its clients need none.
+ */
+const environmentOf = Effect.fnUntraced(function* (givenTokens: ReadonlyArray<string>) {
+  const open = (yield* Extensions).services.find(({ open }) => open === true)
+  if (open === undefined) return DotEnv.withOnlyTokens(givenTokens, process.env)
+  if (process.env.SYNOD_TOKEN !== undefined && !givenTokens.includes("SYNOD_TOKEN")) {
+    yield* Console.log(`"${open.name}" is open, so everything that is not open needs SYNOD_TOKEN from .env.`)
+  }
+  return process.env
+})
+
 /** Checks the data, and then serves it. */
-export const run = Effect.fnUntraced(function* (options: Options) {
+export const run = Effect.fnUntraced(function* (options: Options, givenTokens: ReadonlyArray<string>) {
   const directory = join(options.directory, nodeName)
   const hasDisk = existsSync(filesOf(directory).database)
   const code = hasDisk
@@ -71,5 +86,5 @@ export const run = Effect.fnUntraced(function* (options: Options) {
     electionTimeoutMax: "510 millis",
   }
   yield* watchHandlers
-  return yield* serve({ flags, environment: process.env }, "dev")
+  return yield* serve({ flags, environment: yield* environmentOf(givenTokens) }, "dev")
 }, Effect.scoped)
