@@ -7,6 +7,7 @@
 import { Cause, Effect, Schema, Stream } from "effect"
 import { HttpServerRequest, ParsedSearchParams } from "effect/http/HttpServerRequest"
 import type * as ProblemDetails from "effect/http/ProblemDetails"
+import type { Procedure } from "../../replicated/client/calls.ts"
 import { hasCode, Unavailable } from "../../replicated/client/errors.ts"
 import { routingOf } from "../../replicated/machine/service/Placement.ts"
 import type { Exit } from "../../replicated/wire/calls.ts"
@@ -70,6 +71,25 @@ const givenJson = Effect.gen(function* () {
 
 const tooLate = clusterProblemOf(new Unavailable({ problem: "no node answered the live query in time" }))
 
+/**
+ * Fails once this node cannot answer the query any more, so that its reader can try another. The node's live queries may stall
+ * because of another partition, so a read decides. That waits long enough for a new leader.
+ */
+const cutOff = ({ client }: Cluster, procedure: Procedure): Effect.Effect<never, Unavailable> => {
+  const read = Effect.catch(
+    client.query(procedure, "linearizable"),
+    (error) => error._tag === "Unavailable" && error.isRefused !== true ? error : Effect.void,
+  )
+  const reads = Stream.fromEffect(Effect.forever(Effect.andThen(read, Effect.sleep(startTimeout))))
+  return (client.liveQueries?.stall ?? Stream.empty).pipe(
+    Stream.map((problem) => problem !== undefined),
+    Stream.changes,
+    Stream.switchMap((isStalled) => isStalled ? reads : Stream.empty),
+    Stream.runDrain,
+    Effect.andThen(Effect.never),
+  )
+}
+
 /** Answers the current request with the stream of a read-only procedure. */
 export const follow = Effect.fnUntraced(function* (cluster: Cluster, target: Target) {
   const { endpoint: { isReadOnly, rpc }, service: { service: { name: service } } } = target
@@ -84,7 +104,9 @@ export const follow = Effect.fnUntraced(function* (cluster: Cluster, target: Tar
   const mismatch = problem === undefined ? undefined : blank(400, problem, "BadPayload")
   if (mismatch !== undefined && !isLenient()) return yield* Effect.fail(mismatch)
   const caller = callerOf(rpc, access, (yield* HttpServerRequest).headers)
-  const pull = yield* cluster.client.live({ service, procedure: rpc._tag, payload, ...routingOf(rpc), ...caller }).pipe(
+  const procedure = { service, procedure: rpc._tag, payload, ...routingOf(rpc), ...caller }
+  const pull = yield* cluster.client.live(procedure).pipe(
+    Stream.interruptWhen(cutOff(cluster, procedure)),
     Stream.mapError((error) => (hasCode(error, "BadPayload") ? mismatch : undefined) ?? clusterProblemOf(error)),
     Stream.mapEffect((exit) => partOf(target, exit)),
     Stream.toPull,
