@@ -158,8 +158,9 @@ export const make = <R, E>(layer: Layer.Layer<R | ReplicatedClient, E>): Atoms<R
         function* (argument: Kept<Parameters<typeof call>[0]>, registry: AtomRegistry.AtomRegistry) {
           yield* AtomRegistry.mount(registry, runtime)
           const context = yield* AtomRegistry.getResult(registry, runtime)
-          const own = Effect.provideContext(Effect.suspend(() => call(argument.value)), context)
-          return yield* Context.get(context, Shared.Shared).call(updatesOf(options, argument.value), own)
+          const own = Effect.suspend(() => call(argument.value))
+          const shown = Context.get(context, Shared.Shared).call(updatesOf(options, argument.value), own)
+          return yield* Effect.provideContext(shown, context)
         },
         Effect.scoped,
       )

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Context, Effect, Fiber, FiberSet, Layer } from "effect"
+import { Clock, Context, Effect, Fiber, FiberSet, Layer } from "effect"
 import * as AsyncResult from "effect/reactivity/AsyncResult"
 import * as Atom from "effect/reactivity/Atom"
 import { type Call, Calls } from "../client/optimistic/Calls.ts"
@@ -12,6 +12,7 @@ import { caughtUp } from "../replicated/client/live/Live.ts"
 import { IsAwaited } from "../replicated/client/live/readers.ts"
 import { ReplicatedClient } from "../replicated/client/ReplicatedClient.ts"
 import { UserTokens } from "../replicated/client/UserTokens.ts"
+import { Line } from "./Line.ts"
 
 /** The value of a live atom. */
 export type Result = AsyncResult.AsyncResult<unknown, unknown>
@@ -39,7 +40,9 @@ const inTurn = <A, E, R>({ fail, succeed, whenDue }: Call, call: Effect.Effect<A
 const make = Effect.gen(function* () {
   const scope = yield* Effect.scope
   const fork = yield* FiberSet.makeRuntime<ReplicatedClient>()
-  const { signIn } = yield* ReplicatedClient
+  const client = yield* ReplicatedClient
+  const line = new Line(client, yield* Clock.Clock)
+  const { signIn } = client
   const asPresentUser: UserTokens["asPresentUser"] = (use) =>
     signIn instanceof UserTokens ? signIn.asPresentUser(use) : Effect.suspend(() => use(() => true))
   const start = (wait: Effect.Effect<void, never, ReplicatedClient>, then: () => void) => {
@@ -72,7 +75,7 @@ const make = Effect.gen(function* () {
     },
     answer: (atom, result) => display.answer(atom, result),
     call: (updates, call) =>
-      asPresentUser((isOfFormerUser) => inTurn(calls.begin(updates, isOfFormerUser), call)).pipe(
+      asPresentUser((isOfFormerUser) => inTurn(calls.begin(updates, isOfFormerUser), line.join(call))).pipe(
         Effect.forkIn(scope, { startImmediately: true }),
         Effect.flatMap(Fiber.join),
       ),

@@ -82,3 +82,19 @@ test("a call for that partition holds up later calls of other actors for two sec
   yield* Effect.sleep(4500)
   expect([yield* balanceOf(first), isWaiting(first), isWaiting(fourth)]).toEqual([1, false, true])
 })
+
+test("calls that line up for that partition time out together, and none takes effect later", function* () {
+  const { click, isWaiting, seen } = yield* page
+  yield* Effect.andThen(at(1, crashAll), Effect.sleep("1 second"))
+  const errors: Array<string> = []
+  const call = (key: string) => Effect.tapError(add(key), ({ _tag }) => Effect.sync(() => errors.push(_tag)))
+  for (let clicks = 0; clicks < 4; clicks++) {
+    yield* Effect.andThen(Effect.sync(() => click(fourth, call)), Effect.sleep(100))
+  }
+  yield* Effect.sleep("9 seconds")
+  expect(errors).toEqual([])
+  yield* Effect.sleep("2 seconds")
+  expect([errors, isWaiting(fourth), seen[fourth]?.at(-1)]).toEqual([Array(4).fill("Unavailable"), false, 0])
+  yield* Effect.andThen(at(1, restartAll), Effect.sleep("8 seconds"))
+  expect(yield* balanceOf(fourth)).toBe(0)
+})

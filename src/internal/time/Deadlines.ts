@@ -17,9 +17,9 @@ const roundingMs = 0.001
 
 /** Deadlines that all leave the same time. The oldest expires first, so one timer serves them all. */
 export class Deadlines<Key> {
+  readonly allowedMs: number
   private readonly running = new InFlight<Key, number>()
   private disarm: (() => void) | undefined
-  private readonly allowedMs: number
   private readonly stopwatch: Stopwatch
   private readonly onExpired: (expired: ReadonlyArray<Key>) => void
 

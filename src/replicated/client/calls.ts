@@ -57,6 +57,12 @@ export interface Procedure extends Caller {
   readonly idempotencyKey?: string | undefined
   /** Lets the client choose the partition. Without it, the first one that it asks sends it on. */
   readonly bucketOf?: ((payload: Schema.Json) => number) | undefined
+  /**
+   * How much of its timeout a call has used up while it waited behind others.
+   *
+   * @internal
+   */
+  readonly waitedMs?: number | undefined
 }
 
 type Resume<A, E> = (outcome: Effect.Effect<A, E>) => void
@@ -68,6 +74,7 @@ abstract class CallerRequest<A, E> extends PendingRequest implements QueuedReque
   protected readonly procedure: Procedure
   protected lane: Lane
   private wasAnswered = false
+  private cancelEarlyEnd: (() => void) | undefined
   private readonly resume: Resume<A, E>
 
   constructor(procedure: Procedure, lane: Lane, resume: Resume<A, E>) {
@@ -82,6 +89,13 @@ abstract class CallerRequest<A, E> extends PendingRequest implements QueuedReque
   enter(): Effect.Effect<void> {
     this.lane.limiter.enter(this)
     return Effect.sync(() => this.end())
+  }
+
+  /** As `enter`, for a request that has only this much time left. */
+  enterLate(leftMs: number, after: Timers["after"]): Effect.Effect<void> | void {
+    if (leftMs <= 0) return this.giveUp()
+    this.cancelEarlyEnd = after(leftMs, () => this.giveUp())
+    return this.enter()
   }
 
   get isWaiting(): boolean {
@@ -114,6 +128,7 @@ abstract class CallerRequest<A, E> extends PendingRequest implements QueuedReque
   override end(): void {
     const wasOver = this.isOver
     super.end()
+    this.cancelEarlyEnd?.()
     this.lane.limiter.leave(this)
     if (!wasOver) this.lane.onLeave?.(this.wasAnswered)
   }

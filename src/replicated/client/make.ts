@@ -202,7 +202,9 @@ const requestsTo = (
     call: (procedure) =>
       Effect.callback((resume) => {
         if (isClosed) return resume(closed)
-        return new PendingCall(procedure, laneOf(procedure, calls), resume).enter()
+        const { waitedMs } = procedure
+        const pending = new PendingCall(procedure, laneOf(procedure, calls), resume)
+        return waitedMs === undefined ? pending.enter() : pending.enterLate(deadlines.allowedMs - waitedMs, after)
       }),
     query: (procedure, consistency) =>
       Effect.callback((resume) => {
