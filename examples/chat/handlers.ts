@@ -33,8 +33,7 @@ const requireOwner = Effect.fnUntraced(function* ({ owner }: Roster) {
 /** Whether the team has this room, and the caller is a member. */
 const mayEnter = Effect.fnUntraced(function* ({ team, name }: RoomKey) {
   const { id } = yield* caller
-  // A direct call skips the middleware, so it cannot fail with its errors.
-  const roster = yield* Effect.orDie(Team.local(team).Roster())
+  const roster = yield* Team.local(team).Roster()
   return hasMember(roster, id) && roster.rooms.includes(name)
 })
 

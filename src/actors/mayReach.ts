@@ -9,14 +9,14 @@ import type * as Rpc from "effect/rpc/Rpc"
 import type { ActorKey } from "../model/ActorKey.ts"
 import { accessOf } from "../replicated/machine/service/annotations.ts"
 import { errorOf } from "../replicated/machine/service/Middleware.ts"
-import { effectOf } from "../replicated/machine/service/programOf.ts"
+import { effectOf, isBody } from "../replicated/machine/service/programOf.ts"
 import type { Body, Call } from "../replicated/ReplicatedService.ts"
 import { Current } from "./Current.ts"
 import { Forbidden } from "./Forbidden.ts"
 import { Turn } from "./Turn.ts"
 import type { State, Type } from "./Type.ts"
 
-export type MayReach = (self: unknown, procedure: string) => Body<unknown, unknown>
+export type MayReach = (self: unknown, procedure: string) => boolean | Body<unknown, unknown>
 
 /** The handler of an actor, as one of its service. */
 export type Handler = (
@@ -25,11 +25,15 @@ export type Handler = (
   call: Call,
 ) => Effect.Effect<unknown, unknown>
 
+const describe = (answer: unknown): string => {
+  if (Effect.isEffect(answer)) return "an Effect, which has not run"
+  return answer instanceof Promise ? "a promise, but it cannot wait" : Formatter.format(answer)
+}
+
 /** Only `true` lets a caller in. An Effect that was not run, or a row, must not count as that. */
 const verdictOn = (answer: unknown): Effect.Effect<void, Forbidden> => {
   if (typeof answer === "boolean") return answer ? Effect.void : Effect.fail(new Forbidden())
-  const what = Effect.isEffect(answer) ? "an Effect, which has not run" : Formatter.format(answer)
-  return Effect.die(new Error(`"mayReach" returned ${what}; return true or false`))
+  return Effect.die(new Error(`"mayReach" returned ${describe(answer)}; return true or false`))
 }
 
 /** Guards a handler, if clients reach it without the nodes' token. Throws if its callers could not be told of a refusal. */
@@ -46,7 +50,8 @@ export const guarded = (type: Type, rpc: Rpc.Any, mayReach: MayReach, handler: H
       // A message, a timer or a direct call comes from a handler, which has decided to make it.
       if (fiber.getRef(Current) !== undefined) return handler(state, addressed, call)
       const turn = new Turn(type, state, addressed.key, call, true)
-      return Effect.suspend(() => effectOf(mayReach(turn.self, rpc._tag))).pipe(
+      return Effect.sync(() => mayReach(turn.self, rpc._tag)).pipe(
+        Effect.flatMap((answer) => isBody(answer) ? effectOf(answer) : Effect.succeed(answer)),
         Effect.provideService(Current, turn),
         Effect.flatMap(verdictOn),
         Effect.flatMap(() => handler(turn.end(), addressed, call)),

@@ -185,6 +185,13 @@ export type StateIndexes<Key, State> = {
   readonly [name: string]: (state: State, key: Key) => Table.Key | null | undefined
 }
 
+/**
+ * What the handlers of an actor may use. No actor has the last name: it puts the cure into the compiler's error.
+ *
+ * @internal
+ */
+export type Reachable<Name extends string> = Service.Uses<Name | "or a name that you add to the option uses">
+
 /** The options of `Actor.implement`. Those without a comment are as in `ReplicatedService.make`. */
 export interface Definition<
   Name extends string,
@@ -209,14 +216,14 @@ export interface Definition<
   readonly handlers: Handlers<
     Rpcs,
     Own<Key, State["Type"], Rpcs> & OwnTables<Tables>,
-    Service.Using<Name | Used["name"]>
+    Reachable<Name | Used["name"]>
   >
   /** Without a handler here, the result of a job is dropped, and its last error is kept for an operator. */
   readonly onResult?: NoInfer<
     OnResult<
       Used,
       Own<Key, State["Type"], Rpcs> & OwnTables<Tables>,
-      Service.Using<Name | Used["name"]> | RpcMiddleware.Provides<Rpc.Middleware<Rpcs>>
+      Reachable<Name | Used["name"]> | RpcMiddleware.Provides<Rpc.Middleware<Rpcs>>
     >
   >
   /** The states are the rows of "state.actors", and each table is "state.NAME". */
@@ -230,11 +237,13 @@ export interface Definition<
    * timers, direct calls and `NeedsToken` procedures skip it. Default: every caller may reach every key.
    */
   readonly mayReach?: NoInfer<
-    (self: Own<Key, State["Type"], Rpcs> & OwnTables<Tables>, procedure: Rpcs["_tag"]) => Service.Body<
-      boolean,
-      never,
-      Service.Using<Name | Used["name"]> | RpcMiddleware.Provides<Rpc.Middleware<Rpcs>>
-    >
+    (self: Own<Key, State["Type"], Rpcs> & OwnTables<Tables>, procedure: Rpcs["_tag"]) =>
+      | boolean
+      | Service.Body<
+        boolean,
+        RpcMiddleware.Error<Rpc.Middleware<Rpcs>>,
+        Reachable<Name | Used["name"]> | RpcMiddleware.Provides<Rpc.Middleware<Rpcs>>
+      >
   >
   readonly version?: string
 }

@@ -97,6 +97,8 @@ it.effect.each(
   [
     ["returned an Effect", () => Effect.succeed(Effect.succeed(false))],
     ["return true or false", () => Effect.succeed(Option.none())],
+    ['"mayReach" returned undefined', () => {}],
+    ['"mayReach" returned a promise', () => Promise.resolve(true)],
     ["read-only", (box: Actor.Self<typeof Box>) => Effect.as(box.delete, true)],
   ] as const,
 )("a faulty check lets nobody in: %s", ([words, mayReach]) =>
@@ -105,6 +107,18 @@ it.effect.each(
     expect(Cause.pretty(cause)).toContain(words)
   }).pipe(Effect.provide(TestActor.layer({
     services: [Actor.implement(Box, { mayReach: mayReach as never, handlers: { Open: () => Effect.void } })],
+  }))))
+
+it.effect.each([true, false])("a check may simply return %s", (isLetIn) =>
+  Effect.gen(function* () {
+    const open = Effect.catchTag(
+      Effect.as((yield* Box.client)().Open(), true),
+      "Forbidden",
+      () => Effect.succeed(false),
+    )
+    expect(yield* open).toBe(isLetIn)
+  }).pipe(Effect.provide(TestActor.layer({
+    services: [Actor.implement(Box, { mayReach: () => isLetIn, handlers: { Open: () => Effect.void } })],
   }))))
 
 it("an actor is refused if a procedure could not tell its caller of a refusal", () => {

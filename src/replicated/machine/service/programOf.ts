@@ -3,10 +3,14 @@
  *
  * @module
  */
-import { Effect } from "effect"
+import { Effect, Predicate } from "effect"
 import type { Body, Program } from "./Service.ts"
 
 const isEffect = <A, E, R>(body: Body<A, E, R>): body is Effect.Effect<A, E, R> => Effect.isEffect(body)
+
+/** Whether a function has returned a generator or an Effect. */
+export const isBody = (value: unknown): value is Body<unknown, unknown> =>
+  Effect.isEffect(value) || (Predicate.hasProperty(value, "next") && Symbol.iterator in value)
 
 function* performing<A, E, R>(effect: Effect.Effect<A, E, R>): Program<A, E, R> {
   return yield* effect
