@@ -188,7 +188,8 @@ class Call implements Errand, Applicant {
   refuse(response: Response): void {
     // Its payload is new, so only the procedure can have been accepted before.
     const isAboutPayload = response._tag === "Invalid" && response.code === "BadPayload"
-    this.fail(errorOf(this.invocation, response, !isAboutPayload && this.calls.writes.has(nameOf(this.invocation))))
+    const wasAccepted = !isAboutPayload && this.calls.writes.has(nameOf(this.invocation))
+    this.fail(errorOf(this.invocation, response, wasAccepted || this.calls.with.shapes.explains(response)))
   }
 
   /** Ends with an error which says that nothing was done, unless an attempt may have taken effect. */

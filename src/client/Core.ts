@@ -8,6 +8,7 @@ import { SynodError } from "./errors.ts"
 import type { Cancel, Host } from "./Host.ts"
 import type { Invocation, Result } from "./Invocation.ts"
 import { LiveQueries } from "./LiveQueries.ts"
+import { Rest } from "./Rest.ts"
 import type { Route } from "./Route.ts"
 import { Router } from "./Router.ts"
 import { Shapes } from "./Shapes.ts"
@@ -19,6 +20,7 @@ import type { View, ViewParts } from "./views.ts"
 export interface CoreOptions {
   readonly token?: GetToken | undefined
   readonly timeoutMs: number
+  readonly restWhenHiddenMs?: number | undefined
 }
 
 /** Who has made a call, and when. */
@@ -40,6 +42,7 @@ export class Core implements ViewParts {
   readonly liveQueries: LiveQueries
   closed: SynodError<never> | undefined
   private readonly calls: Calls
+  private readonly rest: Rest | undefined
   private readonly timeoutMs: number
   /** When each partition has last acknowledged a write. */
   private readonly writtenMs = new WeakMap<Route, number>()
@@ -50,7 +53,7 @@ export class Core implements ViewParts {
   private isReportDue = false
   private stopWaking: Cancel | undefined
 
-  constructor(host: Host, { timeoutMs, token }: CoreOptions) {
+  constructor(host: Host, { restWhenHiddenMs, timeoutMs, token }: CoreOptions) {
     const onChange = () => this.reportSoon()
     // A new user resets the client, which must not happen in the middle of the request that has asked for a token.
     const clock = { after: host.after, nowMs: host.nowMs, defer: token && host.soon }
@@ -60,8 +63,8 @@ export class Core implements ViewParts {
       host,
       tokens,
       onChange,
-      onShapes: (answer) => {
-        this.isOutdated = !shapes.learn(answer) || this.isOutdated
+      onShapes: (response) => {
+        this.isOutdated = !shapes.learn(response) || this.isOutdated
         onChange()
       },
       onUnreachable: (route) => this.liveQueries.recall(route),
@@ -71,7 +74,15 @@ export class Core implements ViewParts {
     this.tokens = tokens
     this.router = router
     this.calls = new Calls({ host, tokens, router, shapes, timeoutMs })
-    this.liveQueries = new LiveQueries({ host, router, shapes, onChange, onError: (error) => this.noteError(error) })
+    this.liveQueries = new LiveQueries({
+      host,
+      router,
+      shapes,
+      onChange,
+      onError: (error) => this.noteError(error),
+      onAdd: () => this.rest?.noteUse(),
+    })
+    this.rest = restWhenHiddenMs === undefined ? undefined : this.restAfter(restWhenHiddenMs)
     tokens.subscribe((latest, isNewUser) => this.takeToken(latest, isNewUser))
   }
 
@@ -91,9 +102,12 @@ export class Core implements ViewParts {
       this.awaitShown(writtenAt, invocation.target, dueMs, (shown) => then(result, shown))
     }
     const owner = origin?.owner ?? this.tokens.owner()
-    if (this.closed === undefined) return this.calls.make(invocation, { owner, leftMs }, finish)
-    finish(this.closed)
-    return () => {}
+    if (this.closed !== undefined) {
+      finish(this.closed)
+      return () => {}
+    }
+    this.rest?.noteUse()
+    return this.calls.make(invocation, { owner, leftMs }, finish)
   }
 
   close(): void {
@@ -101,9 +115,20 @@ export class Core implements ViewParts {
     this.closed = new SynodError("Closed", "the client is closed")
     this.calls.close(this.closed)
     this.restartViews()
+    this.rest?.close()
     this.tokens.close()
     for (const route of this.router.routes) route.close()
     this.report()
+  }
+
+  private restAfter(afterMs: number): Rest {
+    const { calls, host, liveQueries } = this
+    const onChange = (isResting: boolean) => {
+      if (isResting) liveQueries.suspend()
+      else liveQueries.resume()
+      this.reportSoon()
+    }
+    return new Rest({ host, afterMs, isBusy: () => calls.all.size > 0 || liveQueries.isAwaitedByCall, onChange })
   }
 
   /** How long a call has waited in a line that did not move. Only that counts, or a burst would time out at a healthy cluster. */
@@ -178,6 +203,7 @@ export class Core implements ViewParts {
 
   private statusOf(isWaiting: boolean, isOpen: boolean): Connection["status"] {
     if (this.closed !== undefined) return "closed"
+    if (this.rest?.isResting === true) return "idle"
     if (isWaiting) return this.wasConnected ? "reconnecting" : "connecting"
     return isOpen ? "connected" : "idle"
   }

@@ -35,8 +35,10 @@ export interface Host {
   readonly nowMs: () => number
   /** From 0 up to 1. */
   readonly random: () => number
-  /** Reports that the device has woken, the network is back, or the tab is visible again. */
+  /** Reports that the device has woken, the network is back, or the tab is hidden or shown. */
   readonly onWake: (listener: () => void) => Cancel
+  /** Whether the page is in a tab that nobody sees. */
+  readonly isHidden: () => boolean
   /** Resolves when all sockets that were told to close have done so. */
   readonly closed: () => Promise<void>
 }

@@ -47,7 +47,7 @@ const codesOfRejections: { readonly [code: string]: FailureCode } = {
   TooLarge: "TooLarge",
 }
 
-/** These mean that the nodes have changed, if they have accepted the same before. */
+/** A deploy may cause these. */
 const ofOtherVersion: ReadonlyArray<FailureCode> = ["NotReadOnly", "BadPayload", "NotOpen"]
 
 export const outdated = (invocation: Invocation, problem: string, cause?: Response): SynodError<never> =>
@@ -57,13 +57,13 @@ export const outdated = (invocation: Invocation, problem: string, cause?: Respon
     { cause },
   )
 
-/** The error for a response that refuses a request for good. */
-export const errorOf = (invocation: Invocation, response: Response, wasAccepted: boolean): SynodError<never> => {
+/** The error for a response that refuses a request for good. `hasChanged` says that earlier nodes would have taken it. */
+export const errorOf = (invocation: Invocation, response: Response, hasChanged: boolean): SynodError<never> => {
   const refused = (code: FailureCode, problem: string) =>
     new SynodError<never>(code, `${nameOf(invocation)} was refused: ${problem}`, { cause: response })
   if (response._tag === "Unavailable") return refused("Refused", response.why)
   if (response._tag !== "Invalid") return refused("Refused", `the node has answered with "${response._tag}"`)
   const code = response.reason === "Token" ? "NotOpen" : codesOfRejections[response.code ?? ""] ?? "Refused"
-  const isOutdated = code === "Outdated" || (wasAccepted && ofOtherVersion.includes(code))
+  const isOutdated = code === "Outdated" || (hasChanged && ofOtherVersion.includes(code))
   return isOutdated ? outdated(invocation, response.problem, response) : refused(code, response.problem)
 }

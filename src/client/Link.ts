@@ -4,7 +4,7 @@
  * @module
  */
 import type { Identity } from "../model/Identity.ts"
-import type { Answered, Request, Response } from "../replicated/wire/messages.ts"
+import type { Answered, Invalid, Request, Response } from "../replicated/wire/messages.ts"
 import type { ClusterPin } from "./ClusterPin.ts"
 import { SynodError } from "./errors.ts"
 import type { Cancel, Host, Socket } from "./Host.ts"
@@ -16,6 +16,11 @@ import type { Tokens } from "./Tokens.ts"
 const ping: Request = { _tag: "AskStatus", id: 0 }
 
 export const isLive = (response: Response): boolean => response._tag === "Answered" && response.isLive === true
+
+const describes = (response: Response): response is Answered | Invalid =>
+  response._tag === "Answered"
+    ? (response.shapes ?? response.payloads) !== undefined
+    : response._tag === "Invalid" && response.payloads !== undefined
 
 /** Stretches timeouts after one has run out. A page sees no part of a long frame, so it cannot tell that from silence. */
 export class Patience {
@@ -43,7 +48,7 @@ export interface LinkParts {
   readonly patience: Patience
   readonly pin: ClusterPin
   readonly isNeeded: () => boolean
-  readonly onShapes: (answer: Answered) => void
+  readonly onShapes: (response: Answered | Invalid) => void
   readonly onOpened: (link: Link) => void
   /** The link is closed, and its requests get no response. */
   readonly onLost: (link: Link, error: SynodError<never>) => void
@@ -77,7 +82,7 @@ export class Link {
       opened: (node, cluster) => this.open(node, cluster),
       received: (response) => {
         this.heard()
-        if (response._tag === "Answered" && response.shapes !== undefined) parts.onShapes(response)
+        if (describes(response)) parts.onShapes(response)
         this.signedIn.receive(response)
       },
       lost: (error) => parts.onLost(this, error),

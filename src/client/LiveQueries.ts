@@ -106,6 +106,8 @@ export interface LiveParts {
   readonly onError: (error: SynodError<never>) => void
   /** Its `outage` may have changed. */
   readonly onChange: () => void
+  /** A query is about to start. */
+  readonly onAdd: () => void
 }
 
 export class LiveQueries {
@@ -116,6 +118,8 @@ export class LiveQueries {
   private readonly waiters = new Set<Waiter>()
   /** Results that belong to no round. */
   private readonly loose = new Map<Query, Result>()
+  /** The queries that no node is asked for, while the page rests. */
+  private readonly suspended = new Set<Query>()
   private isProceeding = false
   private hasNews = false
   private readonly with: LiveParts
@@ -129,8 +133,13 @@ export class LiveQueries {
     return this.queries.values().find(({ outage }) => outage !== undefined)?.outage
   }
 
+  get isAwaitedByCall(): boolean {
+    return this.waiters.size > 0
+  }
+
   /** Starts a query. If it takes the place of others, all that depends on those waits for it. */
   add(invocation: Invocation, reader: Reader, replaced: ReadonlyArray<Query> = []): Query {
+    this.with.onAdd()
     const query = new Query(invocation, reader, this.with.router.routeOf(invocation), this)
     this.queries.add(query)
     if (replaced.length > 0) this.feedOf(query).missing.add(query)
@@ -183,6 +192,20 @@ export class LiveQueries {
     }
   }
 
+  /** Stops all queries at the nodes. They keep their answers, as if the connection were lost. */
+  suspend(): void {
+    for (const query of this.queries) {
+      this.leave(query)
+      this.suspended.add(query)
+    }
+  }
+
+  resume(): void {
+    const queries = [...this.suspended]
+    this.suspended.clear()
+    for (const query of queries) if (this.queries.has(query)) query.route.ask(query)
+  }
+
   /** Runs several changes, and shows nothing in between. */
   together(change: () => void): void {
     if (this.isProceeding) return change()
@@ -202,7 +225,8 @@ export class LiveQueries {
     } else if (response._tag === "Unavailable" && response.moved !== undefined && query.hints++ < maxHints) {
       this.move(query, response.moved)
     } else {
-      this.conclude(query, errorOf(query.invocation, response, query.result !== undefined))
+      const hasChanged = query.result !== undefined || this.with.shapes.explains(response)
+      this.conclude(query, errorOf(query.invocation, response, hasChanged))
     }
   }
 

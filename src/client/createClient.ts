@@ -21,19 +21,26 @@ export interface ClientOptions {
   readonly nodeToken?: string | undefined
   /** How long a call or a read may take. Default: 10,000. */
   readonly timeoutMs?: number | undefined
+  /** In a tab that has been hidden for this long, live queries stop until it is shown or used again. Default: they go on. */
+  readonly restWhenHiddenMs?: number | undefined
 }
 
 /** `setTimeout` treats a longer delay as 0. */
 const maxTimeoutMs = 2 ** 31 - 1
 
-const forms: Record<keyof ClientOptions, readonly [words: string, fits: (value: unknown) => boolean]> = {
+type Form = readonly [words: string, fits: (value: unknown) => boolean]
+
+const delay: Form = [
+  `a number from 1 to ${maxTimeoutMs}`,
+  (value) => value === undefined || (typeof value === "number" && value >= 1 && value <= maxTimeoutMs),
+]
+
+const forms: Record<keyof ClientOptions, Form> = {
   url: ["the URL of a node", (value) => typeof value === "string" || value instanceof URL],
   token: ["a function that returns the user's token", (value) => value === undefined || typeof value === "function"],
   nodeToken: ["a string", (value) => value === undefined || (typeof value === "string" && value.trim() !== "")],
-  timeoutMs: [
-    `a number from 1 to ${maxTimeoutMs}`,
-    (value) => value === undefined || (typeof value === "number" && value >= 1 && value <= maxTimeoutMs),
-  ],
+  timeoutMs: delay,
+  restWhenHiddenMs: delay,
 }
 
 /** The project's `checkOptions` needs Effect. */
@@ -51,10 +58,10 @@ const check = (options: ClientOptions): void => {
 /** Makes a client on any host, such as a simulated one. */
 export const createClientOn = <App>(
   host: Host,
-  { timeoutMs = defaultTimeoutMs, token }: Pick<ClientOptions, "timeoutMs" | "token"> = {},
+  { restWhenHiddenMs, timeoutMs = defaultTimeoutMs, token }: Omit<ClientOptions, "url" | "nodeToken"> = {},
 ): Client<App> =>
   // It has a member of every name, and the nodes check each payload against its contract.
-  facadeOf(new Core(host, { token, timeoutMs })) as Client<App>
+  facadeOf(new Core(host, { token, timeoutMs, restWhenHiddenMs })) as Client<App>
 
 /**
  * Makes a client of the actors and services whose contracts are in `App`. It connects at its first use, and again whenever it

@@ -76,7 +76,7 @@ export type ErrorOf<P> = P extends { readonly live: (payload: never) => Live<unk
 
 /** The state of a client's connection. */
 export interface Connection {
-  /** It is "idle" while nothing needs a node, and "reconnecting" while live answers may be out of date. */
+  /** It is "idle" while nothing needs a node or a hidden tab rests, and "reconnecting" while live answers may be out of date. */
   readonly status: "idle" | "connecting" | "connected" | "reconnecting" | "closed"
   /** Why no node answers, or why requests wait for a token. */
   readonly error: SynodError<never> | undefined

@@ -178,6 +178,7 @@ export const webHost = (url: URL, nodeToken: string | undefined): Host => {
     nowMs: () => Date.now(),
     random: () => Math.random(),
     onWake,
+    isHidden: () => Reflect.get(globalThis, "document")?.visibilityState === "hidden",
     closed: async () => void await Promise.all(open),
   }
 }

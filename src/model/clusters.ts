@@ -17,7 +17,11 @@ export const describeReported = (cluster: Identity | undefined): string =>
  * ancestors. An operator may restore once more, from an older backup. `left` has the ids of the clusters that the client has
  * moved away from: it never goes back.
  */
-export const maySucceed = ({ ancestors, id }: Identity, present: Identity, left: ReadonlySet<Identity["id"]>): boolean => {
+export const maySucceed = (
+  { ancestors, id }: Identity,
+  present: Identity,
+  left: ReadonlySet<Identity["id"]>,
+): boolean => {
   if (id === present.id || left.has(id) || present.ancestors.some((ancestor) => ancestor === id)) return false
   return ancestors.some((ancestor) => ancestor === present.id || present.ancestors.includes(ancestor))
 }

@@ -6,7 +6,7 @@ import { type Live, SynodError } from "../../src/client/mod.ts"
 import { Actor, type KeyValue, ReadOnly } from "../../src/mod.ts"
 import { TestCluster } from "../../src/testing/mod.ts"
 import { inShop, openPage, record, until, wait } from "./fixture.ts"
-import { DeskServer } from "./shop.ts"
+import { DeskServer, ShelfServer } from "./shop.ts"
 
 const key = { shop: "corner", name: "top" }
 
@@ -197,6 +197,44 @@ it(
       { name: "ann", age: 7 },
       "Outdated",
     ])
+  }),
+)
+
+it(
+  "blames a deploy for a payload of the wrong type, also at its first use, but never for one that fails a check",
+  inShop(function* () {
+    const { deploy } = yield* TestCluster
+    const taking = (payload: Schema.Struct.Fields) => {
+      const rpcs = RpcGroup.make(Rpc.make("Post", { payload }), Rpc.make("Find", { payload }).annotate(ReadOnly, true))
+      const handlers = { Post: () => Effect.void, Find: () => Effect.void }
+      return deploy([ShelfServer, Actor.implement(Actor.make("Wall", { rpcs }), { handlers })])
+    }
+    const text = Schema.String.check(Schema.isMaxLength(3))
+    const first = { text, size: Schema.Literals(["S", "L"]), to: Schema.optionalKey(Schema.String) }
+    const post = { text: "hi", size: "S", to: "bob" }
+    const cases = [
+      [first, { ...post, text: 7 }, "BadPayload"],
+      [{ ...first, by: Schema.optionalKey(Schema.String) }, post, undefined],
+      [{ ...first, by: Schema.optionalKey(Schema.String) }, { ...post, text: "long" }, "BadPayload"],
+      [{ ...first, by: Schema.String }, post, "Outdated"],
+      [{ text, size: first.size }, post, "Outdated"],
+      [{ ...first, text: Schema.Int }, post, "Outdated"],
+      [{ ...first, size: Schema.Literals(["small", "large"]) }, post, "Outdated"],
+    ] as const
+    yield* taking(first)
+    const pages = yield* Effect.forEach(
+      cases,
+      () => Effect.tap(openPage(), ({ synod }) => wait(synod.Shelf(key).Count())),
+    )
+    for (const [at, [fields, payload, code]] of cases.entries()) {
+      yield* taking(fields)
+      const { synod } = pages[at]!
+      const { Find, Post } = Reflect.get(synod, "Wall")()
+      const results = yield* wait(Promise.all([Post.try(payload), Find.live(payload).ready()]))
+      yield* Effect.sleep(1)
+      expect(results.map(({ error }) => error?.code), `case ${at}`).toEqual([code, code])
+      expect(synod.connection.get().isOutdated).toBe(code === "Outdated")
+    }
   }),
 )
 

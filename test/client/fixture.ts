@@ -25,6 +25,7 @@ export class Device {
   dials = 0
   /** As in a hidden tab at its worst: a timer that comes due meanwhile never fires. */
   isHidden = false
+  isVisible = true
   /** As in a hidden tab whose timers are set by the events of a socket: each takes at least this long. */
   minDelayMs = 0
   isOffline = false
@@ -49,6 +50,7 @@ export class Device {
         return () => this.timers.delete(timer) && cancel()
       },
       nowMs: () => world.nowMs() + this.sleptMs,
+      isHidden: () => !this.isVisible,
       onWake: (listener) => {
         this.wakers.add(listener)
         return () => this.wakers.delete(listener)
@@ -106,7 +108,7 @@ export class Device {
 
 /** Opens a client of the present test cluster, until the scope closes. */
 export const openPage = <App = typeof Shop>(
-  options: Pick<ClientOptions, "timeoutMs" | "token"> = {},
+  options: Omit<ClientOptions, "url" | "nodeToken"> = {},
 ): Effect.Effect<{ readonly synod: Client<App>; readonly device: Device }, never, Scope.Scope> =>
   Effect.gen(function* () {
     const device = new Device(yield* Option.getOrThrow(yield* Effect.serviceOption(PageHosts)))

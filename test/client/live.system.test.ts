@@ -220,3 +220,47 @@ it(
     expect(list.get().data?.rows).toHaveLength(twin.size)
   }),
 )
+
+it(
+  "lets the queries of a hidden tab rest if it is asked to, and has them back for a call or when the tab is shown",
+  inShop(function* () {
+    const { device, synod } = yield* openPage({ restWhenHiddenMs: 5000 })
+    const { Add, Count, Stock } = synod.Shelf(key)
+    const addOne = (yield* Shelf.client)(key).Add({ count: 1 }).pipe(Effect.andThen(Effect.sleep(500)))
+    const setVisible = (isVisible: boolean) => {
+      device.isVisible = isVisible
+      device.wake()
+    }
+    yield* addOne
+    const queries = [Count.live(), Stock.live()]
+    yield* wait(Promise.all(queries.map((query) => query.ready())))
+    const shown = new Set<string>()
+    for (const query of queries) query.subscribe(() => shown.add(queries.map((one) => one.get().data).join()))
+
+    setVisible(false)
+    yield* addOne
+    yield* Effect.sleep("10 seconds")
+    const sent = device.sent.length
+    yield* addOne
+    device.wake()
+    yield* addOne
+    expect([...shown]).toEqual(["2,2"])
+    expect([device.count("Unwatch"), device.sent.length, device.timers.size]).toEqual([2, sent, 0])
+    expect(synod.connection.get().status).toBe("idle")
+
+    yield* wait(Add({ count: 1 }))
+    expect(Count.live().get().data).toBe(5)
+    yield* Effect.sleep("10 seconds")
+    yield* addOne
+    expect(Count.live().get().data).toBe(5)
+
+    setVisible(true)
+    yield* Effect.sleep("10 seconds")
+    yield* addOne
+    expect([...shown].slice(-2)).toEqual(["6,6", "7,7"])
+    expect([...shown].filter((both) => !/^(\d),\1$/.test(both))).toEqual([])
+    expect(synod.connection.get().status).toBe("connected")
+    yield* wait(synod.close())
+    expect(device.wakers.size).toBe(0)
+  }),
+)

@@ -122,7 +122,7 @@ export class ClientConnection implements Connection {
     this.respond = parts.outlet((response) => {
       if (this.isClosed) return
       this.timer.stop(response)
-      respond(this.descriptions.unsent === undefined ? response : this.descriptions.addTo(response))
+      respond(this.descriptions.hasUnsent ? this.descriptions.addTo(response) : response)
       if (isLive(response)) this.feed.answered(response.id)
     })
     const withFeed = { ...parts, feed: this.feed = new Feed(parts, this.respond) }
@@ -181,6 +181,10 @@ export class ClientConnection implements Connection {
 
   private admit(request: Invocation | messages.Watch): void {
     const { guest, id, service } = request
+    const { descriptions } = this
+    if ("wantsShape" in request && request.wantsShape === true && !descriptions.isWanted) {
+      descriptions.begin(this.with.machine)
+    }
     const guards = this.with.guards.get(service)
     if (guest !== undefined && guards?.isOpen !== true) return this.respond(messages.needsToken(id))
     const why = this.with.unavailable()

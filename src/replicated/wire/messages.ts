@@ -145,6 +145,8 @@ export const Answered = Message.make("Answered", {
   part: Schema.optional(Part),
   /** The JSON of shapes (`shapes.ts`), by the full names of their procedures. */
   shapes: Schema.optional(Schema.Record(Schema.String, Schema.String)),
+  /** The fingerprint of all payloads that the node takes (`shapes.ts`). */
+  payloads: Schema.optional(Schema.Int),
 })
 export type Answered = typeof Answered.Type
 
@@ -263,6 +265,10 @@ export const Invalid = Message.make("Invalid", {
   reason: Schema.optional(Schema.Literals(["Token", "KeyReused", "Aborted", "Refused"])),
   /** A `RejectionCode`. Older clients cannot read a further `reason`, and this may be any text. */
   code: Schema.optional(Schema.String),
+  /** The payload has another type than its Schema, and does not merely fail a check. */
+  isMistyped: added.flag,
+  /** As in `Answered`. */
+  payloads: Schema.optional(Schema.Int),
 })
 export type Invalid = typeof Invalid.Type
 

@@ -3,6 +3,9 @@
  * connection, to a client that sets `wantsShape`, and no later than with the first answer of that procedure. If a later node
  * describes it in a way that does not fit the first, a deploy has overtaken the page's code.
  *
+ * A page may send a payload for the first time after a deploy. So the node also gives such a client one fingerprint of the types
+ * of all payloads, with its first answer or refusal. If that has changed, a payload of the wrong type is the deploy's doing.
+ *
  * @module
  */
 

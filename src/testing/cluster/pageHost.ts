@@ -176,6 +176,7 @@ export const pageHost: (front: Front) => Effect.Effect<Host> = Effect.fnUntraced
     nowMs: () => clock.currentTimeMillisUnsafe(),
     random,
     onWake: () => () => {},
+    isHidden: () => false,
     closed: () => Promise.resolve(),
   }
 })

@@ -97,6 +97,7 @@ export interface Procedure {
   readonly whenFull: WhenFull | undefined
   /** The Schema of `success`. */
   readonly schema: Schema.Codec<unknown, unknown>
+  readonly payloadAst: SchemaAST.AST
 }
 
 export interface Compiled {
@@ -235,6 +236,7 @@ const procedureOf = (service: Any, rpc: Rpc.Any): Procedure => {
     handle,
     whenFull: whenFull[rpc._tag],
     schema: successSchema as Schema.Codec<unknown, unknown>,
+    payloadAst: payloadSchema.ast,
   }
 }
 

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Cause, Exit, Predicate, PrimaryKey, Result, Schema } from "effect"
+import { Cause, Exit, Option, Predicate, PrimaryKey, Result, Schema, type SchemaIssue } from "effect"
 import { messageOf } from "../../../internal/messageOf.ts"
 import type { ActorKeys } from "../../../model/ActorKey.ts"
 import { CheckedJson, nestsAtMost } from "../../../model/Json.ts"
@@ -39,7 +39,28 @@ export interface Accepted {
 }
 
 /** An accepted payload, or an error message. */
-export type Checked = Accepted | { readonly problem: string; readonly code: messages.RejectionCode }
+export type Checked =
+  | Accepted
+  | { readonly problem: string; readonly code: messages.RejectionCode; readonly isMistyped?: true }
+
+/** Whether the compiler would have refused the value. It knows nothing of checks, such as the length of a text. */
+const isAboutType = (issue: SchemaIssue.Issue): boolean => {
+  switch (issue._tag) {
+    case "InvalidType":
+    case "MissingKey":
+    case "UnexpectedKey":
+      return true
+    case "Pointer":
+    case "Encoding":
+      return isAboutType(issue.issue)
+    case "Composite":
+      return issue.issues.some(isAboutType)
+    case "AnyOf":
+      return issue.issues.every(isAboutType)
+    default:
+      return false
+  }
+}
 
 const lackOfKey = (actor: string, { fields, shape }: ActorKeys): string =>
   `${actor} is an actor, so a call needs its key (${fields.length === 0 ? "null" : shape}): ` +
@@ -98,7 +119,10 @@ export const checkPayload = (
   if (Exit.isFailure(decoded)) {
     const fault = `the payload does not match its Schema: ${Cause.prettyErrors(decoded.cause)[0]?.message}`
     const lacksKey = actorKeys !== undefined && !hasKey(payload, actorKeys)
-    return { problem: lacksKey ? `${fault}. ${lackOfKey(service, actorKeys)}` : fault, code: "BadPayload" }
+    const isMistyped = "wantsShape" in request && request.wantsShape === true &&
+      Option.exists(Exit.findErrorOption(decoded), ({ issue }) => isAboutType(issue))
+    const problem = lacksKey ? `${fault}. ${lackOfKey(service, actorKeys)}` : fault
+    return { problem, code: "BadPayload", ...isMistyped && { isMistyped } }
   }
   if (isQuery) return { located, payload: decoded.value, json: null }
   const primaryKey = primaryKeyOf(decoded.value)

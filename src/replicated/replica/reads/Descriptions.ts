@@ -1,11 +1,14 @@
 /**
- * Tells a page's client the shapes of the answers that it gets (`wire/shapes.ts`).
+ * Tells a page's client the shapes of its answers, and the fingerprint of the payloads (`wire/shapes.ts`).
  *
  * @module
  */
 import { Option, Record, type Schema, SchemaAST } from "effect"
 import { memoize } from "effect/Function"
+import { ofText } from "../../../model/hash.ts"
 import type { Procedure } from "../../machine/service/Procedure.ts"
+import { partsOf } from "../../machine/service/schemaParts.ts"
+import type { StateMachine } from "../../machine/StateMachine.ts"
 import type { Response } from "../../wire/messages.ts"
 import type { Shape } from "../../wire/shapes.ts"
 
@@ -67,22 +70,54 @@ export const shapeOfSchema: (schema: Schema.Constraint) => Shape = memoize(({ as
   shapeOf(SchemaAST.toEncoded(ast))
 )
 
-/** The procedures that one connection has asked about. */
+/** What one part of a Schema adds to its type. */
+const outlineOf = (part: SchemaAST.AST): ReadonlyArray<unknown> => [
+  part._tag,
+  SchemaAST.isOptional(part),
+  part._tag === "Literal" && String(part.literal),
+  part._tag === "Enum" && part.enums,
+  part._tag === "Objects" && part.propertySignatures.map(({ name, type }) => [String(name), type._tag]),
+]
+
+/** It changes when a procedure comes or goes, or gets another type of payload or another access. */
+const fingerprintOf: (services: StateMachine["services"]) => number = memoize((services: StateMachine["services"]) => {
+  const outlines = services.values().flatMap(({ service }) => service.procedures.values()).map(
+    (
+      { access, fullName, isReadOnly, payloadAst },
+    ) => [fullName, access, isReadOnly, ...partsOf(payloadAst).map(outlineOf)],
+  )
+  return ofText(JSON.stringify(outlines.toArray()))
+})
+
+/** What one connection has asked about. */
 export class Descriptions {
-  /** Set while some wait for the next answer to take them along. */
-  unsent: { [procedure: string]: string } | undefined
+  /** Whether something waits for a response to take it along. */
+  hasUnsent = false
+  /** Whether the client has asked for anything. */
+  isWanted = false
+  private shapes: { [procedure: string]: string } | undefined
+  private payloads: number | undefined
   private readonly known = new Set<string>()
+
+  /** Notes the first request that sets `wantsShape`. */
+  begin({ services }: StateMachine): void {
+    this.payloads = fingerprintOf(services)
+    this.isWanted = this.hasUnsent = true
+  }
 
   ask({ fullName, schema }: Procedure): void {
     if (this.known.has(fullName)) return
     this.known.add(fullName)
-    this.unsent = { ...this.unsent, [fullName]: JSON.stringify(shapeOfSchema(schema)) }
+    this.shapes = { ...this.shapes, [fullName]: JSON.stringify(shapeOfSchema(schema)) }
+    this.hasUnsent = true
   }
 
   addTo(response: Response): Response {
+    const { payloads, shapes } = this
+    if (response._tag === "Invalid") return { ...response, payloads }
     if (response._tag !== "Answered") return response
-    const shapes = this.unsent
-    this.unsent = undefined
-    return { ...response, shapes }
+    this.shapes = this.payloads = undefined
+    this.hasUnsent = false
+    return { ...response, shapes, payloads }
   }
 }
