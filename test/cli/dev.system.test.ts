@@ -79,16 +79,17 @@ it("serves each edit with the same data, and keeps broken, unfit and unconfirmed
 const withVariables = `
 import process from "node:process"
 import { Config, Effect, Layer } from "effect"
-import { Rpc, RpcGroup } from "effect/rpc"
-import { Actor, NeedsToken } from "@synod/synod"
+import { Rpc, RpcGroup, RpcMiddleware } from "effect/rpc"
+import { Actor } from "@synod/synod"
 import { main } from "@synod/synod/cli"
 import { word } from "./shared/word.ts"
 
 if (process.env.EARLY === undefined) throw new Error("EARLY is needed as the program loads")
 const say = Effect.flatMap(Config.String("LATE"), (late) => Effect.log(["says", word, late, process.env.OF_SHELL].join()))
-const Door = Actor.make("Door", { rpcs: RpcGroup.make(Rpc.make("Knock").annotate(NeedsToken, true)) })
+class Anybody extends RpcMiddleware.Service<Anybody>()("Anybody") {}
+const Door = Actor.make("Door", { rpcs: RpcGroup.make(Rpc.make("Knock")).middleware(Anybody) })
 const door = Actor.implement(Door, { open: word === "open", handlers: { Knock: () => Effect.void } })
-main({ services: [door], routes: Layer.effectDiscard(say) })
+main({ services: [door.provide(Layer.succeed(Anybody, (request) => request))], routes: Layer.effectDiscard(say) })
 `
 
 it("reads .env, runs a command beside the node, and restarts only for what the program imports", async () => {
@@ -118,7 +119,9 @@ it("reads .env, runs a command beside the node, and restarts only for what the p
   await after(save("shared/word.ts", "export { word } from './new.ts'"), /restarts after the next edit/)
   await after(save("shared/new.ts", "export const word = 'three'"), /says,three/)
 
-  await after(save("shared/new.ts", "export const word = 'open'"), /needs SYNOD_TOKEN[^]*leads/)
+  // The second edit comes while the last node stops.
+  await after(save("shared/new.ts", "export const word = 'open'"), /Edited/)
+  await after(save(".env", `${variables}LATE=later`), /says,open,later[^]*leads/)
   expect([await statusWith(), await statusWith(withToken)], "an actor is open").toEqual([401, 200])
 
   expect(await dev.stop()).toBe(130)

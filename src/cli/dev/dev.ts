@@ -15,7 +15,7 @@ import { printWords } from "../output.ts"
 import * as Self from "../self.ts"
 import { runCompanion } from "./companion.ts"
 import * as DotEnv from "./dotEnv.ts"
-import { nextEdit, nextEditIn, sourcesIn, stampsOf } from "./edits.ts"
+import { nextEdit, nextEditIn, sourcesIn, type Stamps, stampsOf } from "./edits.ts"
 import * as Imports from "./imports.ts"
 import { envFilesOf, manifestsIn, projectOf } from "./project.ts"
 
@@ -90,25 +90,30 @@ const yes = Effect.callback<"yes">((resume) => {
 const question = "The data is unchanged, and the node is stopped. A migration runs only once, so finish it first.\n" +
   "Then type yes and Enter to run it. (dev --migrate does not ask.)"
 
-/** Runs the node until it is due for a restart. Returns the edited files, or "yes" if the user allows a migration. */
-const runUntilEdit = Effect.fnUntraced(function* (node: NodeProcess, project: string, options: Options) {
-  const sources = stampsOf(sourcesIn(project))
-  const ofProgram = [Self.program(), ...configurationOf(project)]
-  // Only those who work on Synod itself edit its many files.
-  const mayBeEdited = (file: string) => !file.startsWith(synodDirectory) || file.startsWith(project)
-  const files = () => [...ofProgram, ...node.imports().filter(mayBeEdited)]
-  const stamps = new Map([...sources, ...stampsOf(ofProgram)])
-  const afterEnd = Effect.gen(function* () {
-    const code = yield* node.run(options)
-    if (code === exitCodes.mustAsk) return yield* Effect.andThen(Console.log(question), yes)
-    if (code === exitCodes.unfit) return yield* Effect.never
-    const how = code === undefined ? "was killed" : `ended with code ${code}`
-    yield* Console.log(`The program ${how}. It restarts after the next edit.`)
-    // A program that fails to load has not listed all of its imports.
-    return yield* nextEditIn(project, sources)
-  })
-  return yield* Effect.raceFirst(nextEdit({ files, stamps }), afterEnd)
-})
+/**
+ * Runs the node until it is due for a restart. Returns the edited files, or "yes" if the user allows a migration. `configured`
+ * has the stamps from before its configuration was read.
+ */
+const runUntilEdit = Effect.fnUntraced(
+  function* (node: NodeProcess, project: string, configured: Stamps, options: Options) {
+    const sources = stampsOf(sourcesIn(project))
+    const ofProgram = [Self.program(), ...configurationOf(project)]
+    // Only those who work on Synod itself edit its many files.
+    const mayBeEdited = (file: string) => !file.startsWith(synodDirectory) || file.startsWith(project)
+    const files = () => [...ofProgram, ...node.imports().filter(mayBeEdited)]
+    const stamps = new Map([...sources, ...stampsOf(ofProgram), ...configured])
+    const afterEnd = Effect.gen(function* () {
+      const code = yield* node.run(options)
+      if (code === exitCodes.mustAsk) return yield* Effect.andThen(Console.log(question), yes)
+      if (code === exitCodes.unfit) return yield* Effect.never
+      const how = code === undefined ? "was killed" : `ended with code ${code}`
+      yield* Console.log(`The program ${how}. It restarts after the next edit.`)
+      // A program that fails to load has not listed all of its imports.
+      return yield* nextEditIn(project, sources)
+    })
+    return yield* Effect.raceFirst(nextEdit({ files, stamps }), afterEnd)
+  },
+)
 
 const reportEdit = (project: string, files: ReadonlyArray<string>) => {
   // Behind a link, one file may be listed under two paths.
@@ -118,33 +123,34 @@ const reportEdit = (project: string, files: ReadonlyArray<string>) => {
   return printWords(({ part }) => `\nEdited: ${part(first)}${others}`)
 }
 
-/** The variables of `.env`. While that file is faulty, this says so and waits for its next edit. */
-const readVariables = Effect.fnUntraced(function* (project: string) {
-  const files = envFilesOf(project)
+/** The variables of `.env`, and the stamps of the whole configuration. While `.env` is faulty, this says so and waits for its next edit. */
+const readConfiguration = Effect.fnUntraced(function* (project: string) {
+  const files = configurationOf(project)
   while (true) {
     const stamps = stampsOf(files)
     const read = DotEnv.read(project)
-    if (Result.isSuccess(read)) return read.success
+    if (Result.isSuccess(read)) return { filed: read.success, stamps }
     yield* printWords([`${read.failure} The node starts after the next edit of that file.`])
     yield* nextEdit({ files: () => files, stamps })
   }
 })
 
 const keepRunning = Effect.fnUntraced(function* (project: string, inherited: DotEnv.Variables, options: Options) {
-  let variables = { ...yield* readVariables(project), ...inherited }
-  let node = yield* prepare(variables)
+  let configuration = yield* readConfiguration(project)
+  const prepareNext = Effect.suspend(() => prepare({ ...configuration.filed, ...inherited }))
+  let node = yield* prepareNext
   let migrate = options.migrate
   while (true) {
-    const spare = yield* prepare(variables)
-    const next = yield* runUntilEdit(node, project, { ...options, migrate })
+    const spare = yield* prepareNext
+    const next = yield* runUntilEdit(node, project, configuration.stamps, { ...options, migrate })
     migrate = options.migrate || next === "yes"
     if (next !== "yes") yield* reportEdit(project, next)
     yield* node.stop
     node = spare
     if (next === "yes" || !next.some((file) => isPreloaded(project, file))) continue
     yield* spare.stop
-    variables = { ...yield* readVariables(project), ...inherited }
-    node = yield* prepare(variables)
+    configuration = yield* readConfiguration(project)
+    node = yield* prepareNext
   }
 }, Effect.scoped)
 
