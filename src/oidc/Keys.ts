@@ -14,7 +14,7 @@ const renewAfterMs = 600_000
 const maxAgeMs = 3_600_000
 
 /** The pause after each download. */
-const pause = "2 seconds"
+const pauseMs = 2000
 
 /** How long a request waits for a download. Middleware has 5 seconds. */
 const patience = "4 seconds"
@@ -24,6 +24,8 @@ export interface Keys {
   readonly current: Effect.Effect<KeySet, NoKeys>
   /** The keys of a download that begins after now, for a token whose key may be new. */
   readonly next: Effect.Effect<KeySet, NoKeys>
+  /** As `next`, but it takes the keys of a download that has just ended. */
+  readonly recent: Effect.Effect<KeySet, NoKeys>
 }
 
 const tooSlow = Effect.fail(new NoKeys({ problem: `it has not answered within ${patience}` }))
@@ -36,13 +38,16 @@ export const makeKeys: (download: Effect.Effect<KeySet, NoKeys>) => Effect.Effec
     let upcoming = Deferred.makeUnsafe<KeySet, NoKeys>()
     let running: typeof upcoming | undefined
     let lastProblem: string | undefined
+    /** Of the latest download, during the pause after it. */
+    let failure: NoKeys | undefined
 
     const hold = (keys: KeySet) =>
       Effect.map(Clock.currentTimeMillis, (sinceMs) => {
         held = { keys, sinceMs }
         lastProblem = undefined
       })
-    const warn = ({ problem }: NoKeys) => {
+    const warn = (error: NoKeys) => {
+      const { problem } = failure = error
       const isNews = problem !== lastProblem
       lastProblem = problem
       return isNews ? Effect.logWarning(`sign-in cannot get the issuer's keys: ${problem}`) : Effect.void
@@ -54,20 +59,26 @@ export const makeKeys: (download: Effect.Effect<KeySet, NoKeys>) => Effect.Effec
       upcoming = Deferred.makeUnsafe()
       yield* Deferred.into(download.pipe(Effect.tap(hold), Effect.tapError(warn)), running)
       running = undefined
-      yield* Effect.sleep(pause)
+      yield* Effect.sleep(pauseMs)
+      failure = undefined
     })
     yield* Effect.forkScoped(Effect.forever(round), { startImmediately: true })
 
     const resultOf = (result: typeof upcoming) =>
       Effect.timeoutOrElse(Deferred.await(result), { duration: patience, orElse: () => tooSlow })
     const next = Effect.suspend(() => {
-      const result = upcoming
-      return Effect.andThen(wanted.open, resultOf(result))
+      // A call that waited here would not know its outcome at its timeout.
+      const result = failure === undefined ? resultOf(upcoming) : Effect.fail(failure)
+      return Effect.andThen(wanted.open, result)
     })
+    const recent = Effect.flatMap(
+      Clock.currentTimeMillis,
+      (nowMs) => held !== undefined && nowMs - held.sinceMs < pauseMs ? Effect.succeed(held.keys) : next,
+    )
     const current = Effect.flatMap(Clock.currentTimeMillis, (nowMs) => {
       if (held === undefined || nowMs - held.sinceMs > maxAgeMs) return running === undefined ? next : resultOf(running)
       const isDue = nowMs - held.sinceMs > renewAfterMs && running === undefined
       return isDue ? Effect.as(wanted.open, held.keys) : Effect.succeed(held.keys)
     })
-    return { current, next }
+    return { current, next, recent }
   })

@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { Effect } from "effect"
+import { Effect, Fiber } from "effect"
 import { decodeProtectedHeader } from "jose/decode/protected_header"
 import { JWKSMultipleMatchingKeys, JWKSNoMatchingKey } from "jose/errors"
 import { compactVerify } from "jose/jws/compact/verify"
@@ -48,24 +48,35 @@ const checkSignature = Effect.fnUntraced(function* (token: string, keys: Keys) {
   const current = yield* keys.current
   const verdict = yield* Effect.promise(() => judge(token, current))
   if (verdict === "genuine") return current
-  // A token that names no key may have a new one too.
-  if (verdict === "unknown key" || kid === undefined) {
-    const next = yield* keys.next
-    if ((yield* Effect.promise(() => judge(token, next))) === "genuine") return next
-  }
+  // A token that names no key may have a new one too, and some issuers give a new key the name of the last.
+  const newer = yield* verdict === "unknown key" || kid === undefined
+    ? keys.next
+    : Effect.orElseSucceed(keys.recent, () => current)
+  if (newer !== current && (yield* Effect.promise(() => judge(token, newer))) === "genuine") return newer
   return yield* invalid("has a signature that no key of its issuer confirms")
 })
 
 export const makeVerify = (keys: Keys, issuer: string, audiences: ReadonlyArray<string>): Verify => {
   const remembered = new Map<string, { readonly claims: Claims; readonly by: KeySet }>()
-  return Effect.fnUntraced(function* (token) {
-    const known = remembered.get(token)
-    if (known !== undefined && known.by === (yield* keys.current)) return known.claims
+  /** Requests with one token wait for one verification, and so go on in their order. */
+  const running = new Map<string, Fiber.Fiber<Claims, Unauthenticated | NoKeys>>()
+  const verify = Effect.fnUntraced(function* (token: string) {
     remembered.delete(token)
     const claims = yield* claimsOf(token, issuer, audiences)
     remembered.set(token, { claims, by: yield* checkSignature(token, keys) })
     const [oldest] = remembered.keys()
     if (remembered.size > maxRemembered && oldest !== undefined) remembered.delete(oldest)
     return claims
+  })
+  const begin = (token: string) =>
+    Effect.map(Effect.forkDetach(verify(token), { startImmediately: true }), (fiber) => {
+      running.set(token, fiber)
+      fiber.addObserver(() => running.delete(token))
+      return fiber
+    })
+  return Effect.fnUntraced(function* (token) {
+    const known = remembered.get(token)
+    if (known !== undefined && known.by === (yield* keys.current)) return known.claims
+    return yield* Fiber.join(running.get(token) ?? (yield* begin(token)))
   })
 }

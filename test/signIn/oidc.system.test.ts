@@ -101,6 +101,27 @@ it.effect.each(["second", undefined])(
     }),
 )
 
+it.effect("requests with a token that is new to the node go on in their order", () =>
+  Effect.gen(function* () {
+    const { show } = yield* setUp()
+    yield* show()
+    for (let round = 0; round < 10; round++) {
+      const [request, order] = [show({ round }), new Array<number>()]
+      const sent = Array.from({ length: 20 }, (_, at) => at)
+      yield* Effect.forEach(sent, (at) => Effect.map(request, () => order.push(at)), { concurrency: "unbounded" })
+      expect(order).toEqual(sent)
+    }
+  }))
+
+it.effect("a new key with the id of the last is found", () =>
+  Effect.gen(function* () {
+    const { issuer, show } = yield* setUp((issuer) => issuer.keys = [new SigningKey("only")])
+    expect(yield* show()).toMatchObject(asAnn)
+    yield* TestClock.adjust("2 seconds")
+    issuer.keys = [new SigningKey("only")]
+    expect(yield* show({}, issuer.keys[0])).toMatchObject(asAnn)
+  }))
+
 const faults: ReadonlyArray<readonly [words: string, prepare: (issuer: Issuer) => unknown]> = [
   ["status 503", (issuer) => issuer.misbehave = (response) => response.writeHead(503).end("down")],
   ["no redirect", (issuer) => issuer.misbehave = (response) => response.writeHead(302, { location: "/else" }).end()],
@@ -159,6 +180,17 @@ it.effect("a flood of unknown keys causes one download every two seconds", () =>
       yield* Effect.andThen(Effect.forkChild(keys.next), TestClock.adjust(100))
     }
     expect(issuer.downloads).toBe(6)
+  }))
+
+it.effect("no request waits out the pause after a failed download", () =>
+  Effect.gen(function* () {
+    const { issuer, keys } = yield* numberedKeys
+    yield* TestClock.adjust("2 seconds")
+    issuer.isDown = true
+    yield* Effect.flip(keys.next)
+    const request = yield* Effect.forkChild(Effect.flip(keys.next), { startImmediately: true })
+    yield* TestClock.adjust(1)
+    expect(request.pollUnsafe()?._tag).toBe("Success")
   }))
 
 it.effect("old keys are renewed in the background, and outlast an outage of up to an hour", () =>
