@@ -4,4 +4,8 @@ import { invariants, TasksServer } from "./server/handlers.ts"
 import { openRoutes } from "./server/routes.ts"
 import { signIn } from "./server/signIn.ts"
 
-main({ services: [TasksServer.provide(signIn)], openRoutes, invariants })
+// The tests that `check` writes import these.
+export const services = [TasksServer.provide(signIn)]
+export { invariants }
+
+if (import.meta.main) main({ services, openRoutes, invariants })

@@ -2,4 +2,8 @@
 import { main } from "@synod/synod/cli"
 import { invariants, StockServer } from "./service.ts"
 
-main({ services: [StockServer], invariants })
+// The tests that `check` writes import these.
+export const services = [StockServer]
+export { invariants }
+
+if (import.meta.main) main({ services, invariants })

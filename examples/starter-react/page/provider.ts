@@ -22,7 +22,7 @@ const standIn: Provider = {
     return (await response.text()) || null
   },
   signIn() {
-    location.assign("/dev/sign-in")
+    location.assign(`/dev/sign-in?${new URLSearchParams({ next: location.pathname + location.search })}`)
     return Promise.resolve()
   },
   async signOut() {
@@ -33,10 +33,26 @@ const standIn: Provider = {
 /** The provider sends the user back to this page, with a code or an error in the address. */
 const finishSignIn = async (manager: UserManager): Promise<void> => {
   const url = new URL(location.href)
-  if (!url.searchParams.has("state")) return
+  const has = (name: string) => url.searchParams.has(name)
+  if (url.pathname !== "/" || !has("state") || !(has("code") || has("error"))) return
   history.replaceState(null, "", url.pathname)
-  await manager.signinCallback(url.href)
+  const user = await manager.signinCallback(url.href)
+  // Back to where the user was.
+  if (typeof user?.state === "string" && user.state !== location.href) {
+    history.replaceState(null, "", user.state)
+    dispatchEvent(new PopStateEvent("popstate"))
+  }
 }
+
+/** The errors by which a provider says that the session has ended. Any other may pass. */
+const endsOfSession = [
+  "invalid_grant",
+  "access_denied",
+  "login_required",
+  "consent_required",
+  "interaction_required",
+  "account_selection_required",
+]
 
 /** The authorization code flow with PKCE. The tokens last as long as the tab. */
 const openIdConnect = (manager: UserManager): Provider => ({
@@ -44,19 +60,22 @@ const openIdConnect = (manager: UserManager): Provider => ({
     const user = await manager.getUser()
     if (user === null || !fresh) return user?.id_token ?? null
     try {
-      return (await manager.signinSilent())?.id_token ?? null
+      const renewed = await manager.signinSilent()
+      // A provider need not renew the ID token. Then the user must sign in again once it has expired.
+      const hasRunOut = renewed?.id_token === user.id_token && user.profile.exp * 1000 < Date.now()
+      if (renewed?.id_token && !hasRunOut) return renewed.id_token
     } catch (error) {
-      // After any other error, the client asks again. This one means that the provider has ended the session.
-      if (!(error instanceof ErrorResponse)) throw error
-      await manager.removeUser()
-      return null
+      // If this throws, the client asks again.
+      if (!(error instanceof ErrorResponse && endsOfSession.includes(error.error ?? ""))) throw error
     }
+    await manager.removeUser()
+    return null
   },
   async signIn() {
     // Some providers renew tokens only with this scope, and others refuse it.
     const { scopes_supported } = await manager.metadataService.getMetadata()
     const scope = scopes_supported?.includes("offline_access") ? "openid profile offline_access" : "openid profile"
-    await manager.signinRedirect({ scope })
+    await manager.signinRedirect({ scope, state: location.href })
   },
   async signOut() {
     const user = await manager.getUser()
