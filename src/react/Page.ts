@@ -9,7 +9,9 @@ import { type Change, Display, type Update } from "../client/optimistic/Display.
 import type { Prepared, Sent } from "../client/internals.ts"
 import type { Controls, Live, Snapshot } from "../client/types.ts"
 import { violated } from "../internal/invariant.ts"
+import { FirstAnswers, type Owners } from "./FirstAnswers.ts"
 import type { Preloaded } from "./preload.ts"
+import { Suspended } from "./Suspended.ts"
 
 /** A snapshot as the components see it. */
 export type Shown<A = unknown, E = unknown> = Snapshot<A, E> & { readonly isOptimistic?: true }
@@ -43,22 +45,13 @@ interface Mounted {
   readonly unmount: () => void
 }
 
-/** The answers with which a server has rendered the page. */
-export interface FirstAnswers {
-  /** By the key of their query. */
-  readonly all: ReadonlyMap<string, Shown>
-  /** Each serves once, and only the user for whom it was read. Later it would be out of date. */
-  readonly unused: Set<string>
-  readonly user: number
-}
-
 /** The live queries and calls of one client. */
 export class Page {
   readonly client: Controls
   private readonly mounted = new Map<Live<unknown>, Mounted>()
   private readonly firstAnswers = new WeakMap<Preloaded, FirstAnswers>()
-  /** The subscriptions for components that have suspended, and how many of those still wait. */
-  private readonly suspense = { subscriptions: new Array<() => void>(), waiting: 0, cancelEnd: () => {} }
+  private readonly owners: Owners = new Map()
+  private readonly suspended = new Suspended<Live<unknown>>()
   private readonly display = new Display<Live<unknown>, Snapshot<unknown>>({
     show: (changes) => this.show(changes),
     report: (error) => console.error("An optimistic update has thrown, and is left out.", error),
@@ -74,17 +67,16 @@ export class Page {
   firstAnswersOf(preloaded: Preloaded): FirstAnswers {
     const known = this.firstAnswers.get(preloaded)
     if (known !== undefined) return known
-    const all = new Map(Object.entries(preloaded).map(([key, data]) => [key, { status: "success", data } as const]))
-    const first = { all, unused: new Set(all.keys()), user: this.client.user.get() }
+    const first = new FirstAnswers(preloaded, this.client.user.get(), this.owners)
     this.firstAnswers.set(preloaded, first)
     return first
   }
 
   /** What a query shows. It starts nothing, since React may throw the render away. */
   get(live: Live<unknown>, first: FirstAnswers): Shown {
+    this.suspended.noteRead(live)
     const shown = this.mounted.get(live)?.shown ?? (this.display.isFree(live) ? live.get() : loading)
-    const isOffered = first.unused.has(live.key) && first.user === this.client.user.get()
-    return (shown.status === "loading" && isOffered ? first.all.get(live.key) : undefined) ?? shown
+    return (shown.status === "loading" ? first.offerTo(this.client.user.get(), live.key) : undefined) ?? shown
   }
 
   subscribe(live: Live<unknown>, first: FirstAnswers, listener: () => void): () => void {
@@ -98,25 +90,19 @@ export class Page {
     }
   }
 
-  /**
-   * Runs a query that is loading until it has an answer. It is the same promise until then. React mounts nothing of a boundary
-   * before all its queries have answers, so each goes on while any other is awaited.
-   */
+  /** Runs a query that is loading until it has an answer. It is the same promise until then. */
   ready(live: Live<unknown>, first: FirstAnswers): Promise<void> {
     const mounted = this.mount(live, first)
     return mounted.ready ??= new Promise((resolve) => {
-      const { suspense } = this
       let isWaiting = true
       const look = () => {
         if (!isWaiting || mounted.shown.status === "loading") return
         isWaiting = false
         mounted.ready = undefined
-        if (--suspense.waiting === 0) suspense.cancelEnd = after(lingerMs, () => this.endSuspense())
+        onAnswer()
         resolve()
       }
-      suspense.waiting++
-      suspense.cancelEnd()
-      suspense.subscriptions.push(this.subscribe(live, first, look))
+      const onAnswer = this.suspended.hold(live, this.subscribe(live, first, look))
       queueMicrotask(look)
     })
   }
@@ -136,14 +122,10 @@ export class Page {
     return outcome
   }
 
-  private endSuspense(): void {
-    for (const unsubscribe of this.suspense.subscriptions.splice(0)) unsubscribe()
-  }
-
   private mount(live: Live<unknown>, first: FirstAnswers): Mounted {
     const known = this.mounted.get(live)
     const shown = this.get(live, first)
-    if (known?.shown.status !== "loading") first.unused.delete(live.key)
+    if (known?.shown.status !== "loading") first.use(live.key)
     if (known !== undefined) return known
     const leave = this.display.mount(live, shown)
     const unsubscribe = live.subscribe(() => live.get() === this.mounted.get(live)?.latest || this.takeRound())

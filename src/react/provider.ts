@@ -8,7 +8,8 @@
 import { createContext, createElement, type ReactNode, use, useEffect, useMemo, useSyncExternalStore } from "react"
 import { userLookups } from "../client/internals.ts"
 import type { Connection, Controls } from "../client/types.ts"
-import { type FirstAnswers, type Page, pageOf } from "./Page.ts"
+import type { FirstAnswers } from "./FirstAnswers.ts"
+import { type Page, pageOf } from "./Page.ts"
 import type { Preloaded } from "./preload.ts"
 
 /** The props of `SynodProvider`. */
@@ -40,7 +41,7 @@ export const SynodProvider = ({ children, client, preloaded = nothing }: SynodPr
     return { page, first: page.firstAnswersOf(preloaded) }
   }, [client, preloaded])
   // The answers belong to the user of this moment, even if no hook asks for a token until another has signed in.
-  useEffect(() => void (preloaded !== nothing && userLookups.get(client)?.()), [client, preloaded])
+  useEffect(() => void (value.first.claim().size > 0 && userLookups.get(client)?.()), [client, value])
   return createElement(SynodContext, { value }, children)
 }
 

@@ -18,7 +18,7 @@ const board = synod.Board("hall")
 const render = (use: () => unknown) =>
   renderToString(createElement(SynodProvider, { client: synod }, createElement(() => String(use()))))
 
-beforeEach(() => void vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] }))
+beforeEach(() => void vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "Date"] }))
 afterEach(() => void vi.useRealTimers())
 
 it("the types of payloads, answers and errors come from the contract", () => {
@@ -114,7 +114,9 @@ it("a suspended component waits for one promise, and leaves no query if it never
 it("the queries of a boundary go on while it waits for a further one", async () => {
   const { first, page } = start()
   const queries = [new Query(), new Query(), new Query()]
-  for (const query of queries) {
+  for (const [at, query] of queries.entries()) {
+    // Each attempt renders the boundary from its start.
+    for (const earlier of queries.slice(0, at)) page.get(earlier, first)
     const ready = page.ready(query, first)
     await vi.advanceTimersByTimeAsync(5000)
     query.answer(1)
@@ -123,6 +125,27 @@ it("the queries of a boundary go on while it waits for a further one", async () 
   expect(queries.map(({ counts }) => counts)).toEqual([[1], [1], [1]])
   vi.advanceTimersByTime(60_000)
   expect(queries.map(({ counts }) => counts.at(-1))).toEqual([0, 0, 0])
+})
+
+it("suspended queries that no render reads any more end, although new ones keep coming and one has no answer", async () => {
+  const { first, page } = start()
+  void page.ready(new Query(), first)
+  const queries = Array.from({ length: 60 }, () => new Query())
+  for (const query of queries) {
+    void page.ready(query, first)
+    await vi.advanceTimersByTimeAsync(400)
+    query.answer(1)
+  }
+  expect(queries.filter(({ counts }) => counts.at(-1) === 1).length).toBeLessThan(15)
+})
+
+it("the next user gets none of the last one's preloaded answers, even from a new object", () => {
+  const user = new Cell(0)
+  const [page, query] = [new Page({ ...synod, user }), new Query()]
+  page.firstAnswersOf({ count: 5 }).claim()
+  user.set(1)
+  const offered = [5, 6].map((count) => page.get(query, page.firstAnswersOf({ count, other: 1 })).data)
+  expect(offered).toEqual([undefined, 6])
 })
 
 it("a component that mounts during a call does not show that call twice", async () => {

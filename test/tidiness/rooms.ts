@@ -119,7 +119,7 @@ export const rooms: ReadonlyArray<Room> = [
   room("client/optimistic", []),
   // It takes only types and plain functions from the wire and the model. A test bundles the entry, and finds neither Effect nor a node's code in it.
   room("client", ["tokens", "replicated/wire", "model"]),
-  room("react", ["client", "client/optimistic"]),
+  room("react", ["client", "client/optimistic", "model"]),
   room("atom", ["client/optimistic", "replicated/client", "model"]),
   // A page bundles these two, so they import nothing of a replica or a server.
   room("partitions/client", ["replicated/client", "replicated/machine", "replicated/wire", "model", "internal/time"], {
