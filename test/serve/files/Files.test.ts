@@ -109,9 +109,17 @@ it.effect("Compression pauses between the slices of a file", () =>
 
 it("Names that people write have no hash, and nearly all of a bundler's have one", () => {
   const written = "my-settings.js Inter-SemiBold.woff2 hero-1024x768.png report-20270109.pdf icon-192x192.png " +
-    "jquery-3.7.1.min.js app-main-app.css photo-summer24.jpg logo-dark_v12.svg sw.js page-BxT3k_9a.html"
+    "jquery-3.7.1.min.js app-main-app.css photo-summer24.jpg logo-dark_v12.svg sw.js page-BxT3k_9a.html " +
+    "menu-Jan-2027.pdf user-guide-EN.pdf terms-v1-en-US.pdf photo-IMG_1234.jpg screenshot-iPhone15.png"
   expect(written.split(" ").filter(hasHash)).toEqual([])
-  const built = ["main-7XQ4ZK2B.js", "main.3f2a9c1b.chunk.js", "a/index-D-8x_Qp2.js.map", "4.0c9d2e7f1a3b5c6d7e8f.css"]
+  const built = [
+    "main-7XQ4ZK2B.js",
+    "main.3f2a9c1b.chunk.js",
+    "a/index-D-8x_Qp2.js.map",
+    "4.0c9d2e7f1a3b5c6d7e8f.css",
+    "assets/logo-BxT3k_9a.svg",
+    "logo.3f2a9c1b.png",
+  ]
   expect(built.filter(hasHash)).toEqual(built)
   const hashOf = (seed: number) => createHash("sha256").update(`${seed}`).digest("base64url").slice(0, 8)
   const ofVite = Array.from({ length: 1000 }, (_, seed) => `index-${hashOf(seed)}.js`)
