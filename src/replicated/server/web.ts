@@ -224,7 +224,8 @@ export const sendProblem = (outgoing: ServerResponse, status: number, detail: st
     outgoing.destroy()
     return
   }
-  const retry = status === 429 || status === 503 ? retryOfEventSource(headersOf(outgoing.req), detail) : undefined
+  const request = { headers: headersOf(outgoing.req), url: outgoing.req.url ?? "" }
+  const retry = status === 429 || status === 503 ? retryOfEventSource(request, blank(status, detail)) : undefined
   if (retry !== undefined) {
     return void outgoing.writeHead(200, { ...retry.headers, connection: "close" }).end(retry.text)
   }

@@ -5,6 +5,7 @@
  * @module
  */
 import type { Effect } from "effect"
+import type { BlankProblem } from "./problem.ts"
 
 /** Headers by their names. */
 export type HeaderFields = Readonly<Record<string, string>>
@@ -38,12 +39,17 @@ export type DirectRoutes = (method: string, target: string) => DirectRoute | und
  * The answer in place of a refusal that will pass, if the request is that of an `EventSource`. Any status but 200 would
  * close that for good (HTML, 9.2.3). After a stream that ends, it connects again.
  */
-export const retryOfEventSource = (headers: HeaderFields, detail: string): DirectResponse | undefined => {
+export const retryOfEventSource = (
+  { headers, url }: { readonly headers: HeaderFields; readonly url: string },
+  problem: BlankProblem,
+): DirectResponse | undefined => {
   if (headers["accept"] !== "text/event-stream") return undefined
+  // The last event of a live query is a whole problem, and that of a watch is not.
+  const data = /^[^?]*\/live(\?|$)/.test(url) ? problem : { detail: problem.detail }
   const id = headers["last-event-id"]
   return {
     status: 200,
     headers: { "content-type": "text/event-stream", "cache-control": "no-store" },
-    text: `retry: 1000\n${id === undefined ? "" : `id: ${id}\n`}event: ended\ndata: ${JSON.stringify({ detail })}\n\n`,
+    text: `retry: 1000\n${id === undefined ? "" : `id: ${id}\n`}event: ended\ndata: ${JSON.stringify(data)}\n\n`,
   }
 }

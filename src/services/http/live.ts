@@ -1,5 +1,5 @@
 /**
- * Streams the answers of a live query as server-sent events. The node's client follows the query over leaders and partitions,
+ * Streams the answers of a live query as server-sent events. A client of the node follows the query over leaders and partitions,
  * and keeps only the latest answer for a slow reader.
  *
  * @module
@@ -9,14 +9,16 @@ import { HttpServerRequest, ParsedSearchParams } from "effect/http/HttpServerReq
 import type * as ProblemDetails from "effect/http/ProblemDetails"
 import type { Procedure } from "../../replicated/client/calls.ts"
 import { hasCode, Unavailable } from "../../replicated/client/errors.ts"
+import type { ReplicatedClientService } from "../../replicated/client/ReplicatedClientService.ts"
 import { routingOf } from "../../replicated/machine/service/Placement.ts"
 import type { Exit } from "../../replicated/wire/calls.ts"
 import { blank } from "../../replicated/wire/problem.ts"
 import { type Part, respond, startTimeout } from "./events.ts"
 import { Access, callerOf, type Endpoint, noContent, problemOfExit } from "./HttpService.ts"
+import type { LiveClients } from "./LiveClients.ts"
 import * as LongJson from "./longJson.ts"
 import { check, type Cluster, mayOthersTake, parseJson, payloadFor, type Target } from "./payloads.ts"
-import { clusterProblemOf, detailsOf } from "./problems.ts"
+import { clusterProblemOf, detailsOf, shownTo } from "./problems.ts"
 
 const eventOf = <Data extends Schema.Top>(name: string, data: Data) =>
   Schema.Struct({ event: Schema.Literal(name), data: Schema.toCodecJson(data) })
@@ -72,10 +74,10 @@ const givenJson = Effect.gen(function* () {
 const tooLate = clusterProblemOf(new Unavailable({ problem: "no node answered the live query in time" }))
 
 /**
- * Fails once this node cannot answer the query any more, so that its reader can try another. The node's live queries may stall
+ * Fails once this node cannot answer the query any more, so that its reader can try another. A client's live queries may stall
  * because of another partition, so a read decides. That waits long enough for a new leader.
  */
-const cutOff = ({ client }: Cluster, procedure: Procedure): Effect.Effect<never, Unavailable> => {
+const cutOff = (client: ReplicatedClientService, procedure: Procedure): Effect.Effect<never, Unavailable> => {
   const read = Effect.catch(
     client.query(procedure, "linearizable"),
     (error) => error._tag === "Unavailable" && error.isRefused !== true ? error : Effect.void,
@@ -91,7 +93,7 @@ const cutOff = ({ client }: Cluster, procedure: Procedure): Effect.Effect<never,
 }
 
 /** Answers the current request with the stream of a read-only procedure. */
-export const follow = Effect.fnUntraced(function* (cluster: Cluster, target: Target) {
+export const follow = Effect.fnUntraced(function* (cluster: Cluster, clients: LiveClients, target: Target) {
   const { endpoint: { isReadOnly, rpc }, service: { service: { name: service } } } = target
   if (!isReadOnly) {
     const detail = `${service}.${rpc._tag} may change things: only a ReadOnly procedure can be followed`
@@ -103,11 +105,15 @@ export const follow = Effect.fnUntraced(function* (cluster: Cluster, target: Tar
   const { problem } = yield* check(target, payload, access)
   const mismatch = problem === undefined ? undefined : blank(400, problem, "BadPayload")
   if (mismatch !== undefined && !isLenient()) return yield* Effect.fail(mismatch)
-  const caller = callerOf(rpc, access, (yield* HttpServerRequest).headers)
+  const { headers } = yield* HttpServerRequest
+  const caller = callerOf(rpc, access, headers)
+  const client = yield* clients(JSON.stringify([access.guest, headers["authorization"], headers["cookie"]]))
   const procedure = { service, procedure: rpc._tag, payload, ...routingOf(rpc), ...caller }
-  const pull = yield* cluster.client.live(procedure).pipe(
-    Stream.interruptWhen(cutOff(cluster, procedure)),
-    Stream.mapError((error) => (hasCode(error, "BadPayload") ? mismatch : undefined) ?? clusterProblemOf(error)),
+  const pull = yield* client.live(procedure).pipe(
+    Stream.interruptWhen(cutOff(client, procedure)),
+    Stream.mapError((error) =>
+      (hasCode(error, "BadPayload") ? mismatch : undefined) ?? clusterProblemOf(shownTo(access, error))
+    ),
     Stream.mapEffect((exit) => partOf(target, exit)),
     Stream.toPull,
   )

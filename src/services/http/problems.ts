@@ -14,7 +14,7 @@ import { LeaseLost } from "../claims/handlers.ts"
 import { CompareFailed, KeyWrittenTwice, LeaseNotFound } from "../keyvalue/model.ts"
 import { LimitExceeded } from "../LimitExceeded.ts"
 import { LockBusy } from "../lock/LockServer.ts"
-import type { Failure } from "./HttpService.ts"
+import type { Access, Failure } from "./HttpService.ts"
 
 /** The key does not exist. */
 export class KeyNotFound extends Schema.TaggedError<KeyNotFound>()("KeyNotFound", { key: Schema.String }) {
@@ -129,6 +129,15 @@ export const ofChanges = [
 
 const encodeOfCluster = Schema.encodeSync(Schema.toCodecJson(Schema.Union(ofProcedures)))
 const asProblem = Schema.decodeUnknownSync(ProblemDetails.Schema)
+
+/** A guest must not learn the nodes' addresses, which the node's client names when it cannot reach one. */
+export const shownTo = ({ guest }: Access, error: client.CallError): client.CallError => {
+  if (guest === undefined || !("problem" in error) || !`${error.problem}`.includes("://")) return error
+  const problem = "this node cannot reach the others"
+  if (error._tag === "Unavailable" && error.isRefused !== true) return new client.Unavailable({ problem })
+  if (error._tag !== "OutcomeUnknown") return error
+  return new client.OutcomeUnknown({ service: error.service, procedure: error.procedure, problem })
+}
 
 /** The problem for an error of the node's client. */
 export const clusterProblemOf = (error: client.CallError): ProblemDetails.ProblemDetails =>

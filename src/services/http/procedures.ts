@@ -37,8 +37,9 @@ import {
 import { callWithKey } from "./idempotency.ts"
 import { follow } from "./live.ts"
 import * as LongJson from "./longJson.ts"
+import * as LiveClients from "./LiveClients.ts"
 import { check, type Cluster, jsonOf, mayOthersTake, payloadFor, type Posted, type Target } from "./payloads.ts"
-import { clusterProblemOf, clusterResponseOf } from "./problems.ts"
+import { clusterProblemOf, clusterResponseOf, shownTo } from "./problems.ts"
 import { refusalOfBody, refusalOfHeaders } from "./refusals.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -98,11 +99,12 @@ const call = (
           Effect.succeed(
             problem !== undefined && hasCode(error, "BadPayload")
               ? refusalOfPayload(problem)
-              : clusterResponseOf(error),
+              : clusterResponseOf(shownTo(access, error)),
           ),
-        onSuccess: (exit) => exit._tag === "Success" && endpoint.status !== noContent && LongJson.isLong(exit.value)
-          ? longResponseTo(endpoint, exit.value)
-          : Effect.succeed(responseTo(service, endpoint, exit)),
+        onSuccess: (exit) =>
+          exit._tag === "Success" && endpoint.status !== noContent && LongJson.isLong(exit.value)
+            ? longResponseTo(endpoint, exit.value)
+            : Effect.succeed(responseTo(service, endpoint, exit)),
       },
     )
   return Effect.flatMap(
@@ -238,10 +240,12 @@ const locateActor = Effect.fnUntraced(function* (service: HttpService, all: Read
   return { service, endpoint, key, isLive } satisfies Located
 })
 
-const answer = Effect.fnUntraced(function* (cluster: Cluster, method: string, target: Located) {
-  if (target.isLive) return method === "GET" ? yield* follow(cluster, target) : onlyGet
-  return method === "POST" ? yield* call(cluster, target, yield* posted) : onlyPost
-})
+const answer = Effect.fnUntraced(
+  function* (cluster: Cluster, clients: LiveClients.LiveClients, method: string, target: Located) {
+    if (target.isLive) return method === "GET" ? yield* follow(cluster, clients, target) : onlyGet
+    return method === "POST" ? yield* call(cluster, target, yield* posted) : onlyPost
+  },
+)
 
 /** Serves these services. Each is prepared for its first request. */
 export const layer = (
@@ -250,6 +254,7 @@ export const layer = (
 ): Layer.Layer<never, never, HttpRouter.HttpRouter> =>
   HttpRouter.use(Effect.fnUntraced(function* (router) {
     const withClient = Effect.provideService(ReplicatedClient, cluster.client)
+    const liveClients = yield* LiveClients.make(cluster.client)
     const compiled = new Map<string, Effect.Effect<HttpService>>()
     for (const service of services) {
       compiled.set(service.name, yield* Effect.cached(Effect.sync(() => compileHttp(service))))
@@ -275,7 +280,7 @@ export const layer = (
     const serve = Effect.fnUntraced(
       function* <R>(path: `/${string}`, located: Effect.Effect<Located, ProblemDetails.ProblemDetails, R>) {
         for (const method of ["POST", "GET", "PUT", "PATCH", "DELETE"] as const) {
-          const answered = Effect.flatMap(located, (target) => answer(cluster, method, target))
+          const answered = Effect.flatMap(located, (target) => answer(cluster, liveClients, method, target))
           yield* router.add(method, path, Effect.catch(answered, respond))
         }
       },

@@ -144,7 +144,9 @@ export const layer: Layer.Layer<never, never, HttpRouter.HttpRouter> = HttpRoute
           ? Effect.succeed(nothing)
           : Effect.fail(error))
       const isOutage = method === "GET" && response.status >= 502
-      const retry = isOutage ? retryOfEventSource(headers, "the cluster is unavailable: connect again") : undefined
+      const retry = isOutage
+        ? retryOfEventSource(request, blank(response.status, "the cluster is unavailable: connect again"))
+        : undefined
       if (retry !== undefined) {
         return HttpServerResponse.text(retry.text, retry)
       }

@@ -3,8 +3,11 @@ import { expect, it } from "@effect/vitest"
 import { Effect, Layer, Schema } from "effect"
 import { OpenApi } from "effect/http-api"
 import { Rpc, RpcGroup, RpcMiddleware } from "effect/rpc"
-import { Actor, Forbidden, Internal, NeedsToken, ReadOnly, ReplicatedService } from "@synod/synod"
+import { Actor, Forbidden, Internal, NeedsToken, ReadOnly, ReplicatedService, Unavailable } from "@synod/synod"
+import { retryOfEventSource } from "../../../src/replicated/wire/http.ts"
+import { blank } from "../../../src/replicated/wire/problem.ts"
 import { isOpen } from "../../../src/services/http/mod.ts"
+import { shownTo } from "../../../src/services/http/problems.ts"
 import { requestOf, type Served, servedWith } from "./fixture.ts"
 import { readerOf } from "./sse.ts"
 
@@ -209,3 +212,11 @@ it.live("/openapi.json describes keys, errors and streams as the routes take the
       expect(Object.keys(components.schemas).filter((name) => name.startsWith("Stranger"))).toHaveLength(1)
       expect(JSON.stringify(Object.keys(paths))).not.toMatch(/Audit|Hidden|Set\/live/)
     })))
+
+it("A guest learns no address from an outage, and an EventSource gets a whole problem", () => {
+  const error = new Unavailable({ problem: "ws://10.0.0.2:7200: connect ECONNREFUSED" })
+  expect([{}, { guest: "visitor" }].map((access) => shownTo(access, error).message.includes("10.0.0.2")))
+    .toEqual([true, false])
+  const request = { headers: { accept: "text/event-stream" }, url: count }
+  expect(retryOfEventSource(request, blank(503, "not yet"))?.text).toMatch(/event: ended\ndata: .*"status":503/)
+})

@@ -29,7 +29,7 @@ it(
     yield* crash(first)
     yield* Effect.sleep("20 seconds")
     yield* (yield* Shelf.client)({ shop: "corner", name: "top" }).Add({ count: 1 })
-    yield* restart(first)
+    yield* Effect.orDie(restart(first))
     yield* partition(...nodes.map((node) => [node]))
     yield* Effect.sleep("20 seconds")
     expect(events).toMatchObject([["answer", 0], ["answer", 1], ["ended", { status: 503 }], undefined])
