@@ -27,6 +27,10 @@ export const messageOf = (thrown: unknown): string =>
     return String("message" in thrown ? thrown.message : {})
   })
 
+/** Stands in for the message of a defect that has none. An error of a contract seldom has one. */
+export const thrownWithoutMessage =
+  'it has thrown an error without a message. To fail with a declared error, write "return yield*" in place of "throw"'
+
 /** The message of an `Error`. Any other value is shown with its fields. */
 export const textOfDefect = (defect: unknown): string =>
   orUnprintable(() =>

@@ -143,6 +143,22 @@ it.effect("A write in a read-only handler is a defect that says so", () =>
     expect(`${yield* Effect.catchDefect(peek, Effect.succeed)}`).toContain("it is read-only, and tried to write")
   }).pipe(Effect.provide(TestActor.layer({ services }))))
 
+it.effect("A declared error that is thrown is a defect that names the cure", () => {
+  const throwing = Actor.implement(Other, {
+    handlers: {
+      Ping: () => Effect.void,
+      *Refuse() {
+        throw new No()
+      },
+    },
+  })
+  return Effect.flatMap(Other.client, (other) => other("a").Refuse()).pipe(
+    Effect.catchDefect(Effect.succeed),
+    Effect.map((defect) => expect(`${defect}`).toContain('write "return yield*"')),
+    Effect.provide(TestActor.layer({ services: [throwing] })),
+  )
+})
+
 class Caller extends Context.Service<Caller, string>()("Caller") {}
 class Auth extends RpcMiddleware.Service<Auth, { provides: Caller }>()("Auth") {}
 

@@ -11,7 +11,7 @@ import type * as RpcGroup from "effect/rpc/RpcGroup"
 import type { Request, RequestId } from "effect/rpc/RpcMessage"
 import { compiled } from "../../internal/compiled.ts"
 import { once } from "../../internal/memoize.ts"
-import { messageOf } from "../../internal/messageOf.ts"
+import { messageOf, thrownWithoutMessage } from "../../internal/messageOf.ts"
 import { checkOptions, type Forms, IfObject } from "../../internal/options.ts"
 import { clientKeyOf, currentHeadersKey } from "../../internal/private/effect.ts"
 import * as SchemaCodec from "../../runtime/SchemaCodec.ts"
@@ -353,7 +353,9 @@ const makeStub = (service: string, rpc: Rpc.Any): Stub => {
         return Effect.flatMap(orMismatch(service, procedure, errors.decode(exit.error)), Effect.fail)
       case "Died":
         return defects === undefined || exit.value === undefined
-          ? Effect.die(new Error(`${service}.${procedure} died at the replicas: ${exit.defect}`))
+          ? Effect.die(
+            new Error(`${service}.${procedure} died at the replicas: ${exit.defect || thrownWithoutMessage}`),
+          )
           : Effect.flatMap(orMismatch(service, procedure, defects.decode(exit.value)), Effect.die)
     }
   }

@@ -5,7 +5,7 @@
  */
 import { Effect, Metric } from "effect"
 import { logSafely } from "../../../internal/logging.ts"
-import { textOfDefect } from "../../../internal/messageOf.ts"
+import { textOfDefect, thrownWithoutMessage } from "../../../internal/messageOf.ts"
 import { currentBlame, withBlame } from "../../../internal/strays/blame.ts"
 import { safely } from "../../../internal/time/timeLimit.ts"
 import { trimmed } from "../../../internal/trimmed.ts"
@@ -41,7 +41,7 @@ export const make: (failedRows: FailedRows, admits: LogBudget) => Effect.Effect<
       const message = textOfDefect(defect)
       if (!admits(`defects in ${where}`, message, () => !RowDefect.is(thrown) || failedRows.takeLine(thrown))) return
       // Loggers show a tagged error by its fields alone.
-      const told = defect instanceof Error && "_tag" in defect && message !== "" ? `: ${message}` : ""
+      const told = defect instanceof Error && "_tag" in defect ? `: ${message || thrownWithoutMessage}` : ""
       run(logSafely(Effect.logError(`a defect in ${where}, ${outcome}${told}`, defect)))
     }
     return (...reported) => safely(() => report(...reported))
