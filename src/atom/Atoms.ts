@@ -93,7 +93,11 @@ const follow = <A, E, R, LayerError>(
   const unmount = shared.mount(atom(), earlier, (result) => get.setSelf(result))
   const fiber = Stream.runForEach(stream, (value) => answer(AsyncResult.success(value))).pipe(
     // Without the last value, which may be that of a user who has signed out.
-    Effect.catchCause((cause) => answer(AsyncResult.failure(cause))),
+    Effect.tapCause((cause) => answer(AsyncResult.failure(cause))),
+    // The failure may be due to the token.
+    Effect.tapError(() => shared.nextToken),
+    Effect.eventually,
+    Effect.ignoreCause,
     // A long answer must reach the page in the same task as the others of its moment.
     Effect.provideService(Scheduler.PreventSchedulerYield, true),
     Effect.runForkWith(Context.add(built.value, Reader, atom())),

@@ -27,6 +27,8 @@ export class Shared extends Context.Service<Shared, {
     updates: ReadonlyArray<Update<object, Result>>,
     call: Effect.Effect<A, E, R>,
   ) => Effect.Effect<A, E, R>
+  /** Waits for another token. */
+  readonly nextToken: Effect.Effect<void>
   /** Empties the atoms, and interrupts the last user's calls that wait for their turn. */
   readonly changeUser: () => void
 }>()("@synod/synod/atom/Shared") {}
@@ -79,6 +81,7 @@ const make = Effect.gen(function* () {
         Effect.forkIn(scope, { startImmediately: true }),
         Effect.flatMap(Fiber.join),
       ),
+    nextToken: signIn instanceof UserTokens ? Effect.andThen(signIn.next, Effect.yieldNow) : Effect.never,
     changeUser: () =>
       calls.changeUser(() => Atom.batch(() => setters.forEach((set) => set(AsyncResult.initial(true))))),
   })

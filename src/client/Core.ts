@@ -110,6 +110,12 @@ export class Core implements ViewParts {
     return this.calls.make(invocation, { owner, leftMs }, finish)
   }
 
+  /** A failure may be the last user's, so no query shows one while the next token is on its way. */
+  refreshToken(): void {
+    this.tokens.refresh()
+    for (const view of [...this.views]) view.retry()
+  }
+
   close(): void {
     if (this.closed !== undefined) return
     this.closed = new SynodError("Closed", "the client is closed")
@@ -153,7 +159,7 @@ export class Core implements ViewParts {
   private takeToken(token: Token, isNewUser: boolean): void {
     this.calls.latestToken = token
     this.reportSoon()
-    if (!isNewUser) return
+    if (!isNewUser) return this.host.soon(() => this.liveQueries.retryDenied())
     this.user.value++
     this.restartViews(() => this.calls.changeUser())
     this.user.notify()
@@ -162,9 +168,11 @@ export class Core implements ViewParts {
   /** No listener runs while any view has an old answer. */
   private restartViews(then?: () => void): void {
     const views = [...this.views]
+    const before = views.map((view) => view.get())
     this.liveQueries.together(() => views.forEach((view) => view.restart()))
+    const changed = views.filter((view, at) => view.get() !== before[at])
     then?.()
-    for (const view of views) view.notify()
+    for (const view of changed) view.notify()
   }
 
   // The state of the connection.

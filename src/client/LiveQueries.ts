@@ -58,7 +58,7 @@ export class Query implements Errand, Member {
     this.id = id
     this.stage = "asking"
     this.writes = this.all.writes
-    const address = addressOf(this.invocation)
+    const address = addressOf(this.invocation, this.all.with.shapes.firstPayloads)
     // Only a query with headers gets the token.
     const { headers = {} } = this.invocation
     return { _tag: "Query", id, ...address, headers, consistency: "linearizable", isLive: true, isPushed: true }
@@ -114,15 +114,17 @@ export class LiveQueries {
   /** How many calls have waited to be shown. */
   writes = 0
   readonly queries: Set<Query> = new Set()
+  readonly with: LiveParts
   private readonly feeds = new Map<Route, Feed<Query>>()
   private readonly waiters = new Set<Waiter>()
   /** Results that belong to no round. */
   private readonly loose = new Map<Query, Result>()
   /** The queries that no node is asked for, while the page rests. */
   private readonly suspended = new Set<Query>()
+  /** The queries that middleware has ended, and whose readers still show that. */
+  private readonly denied = new Set<Query>()
   private isProceeding = false
   private hasNews = false
-  private readonly with: LiveParts
 
   constructor(parts: LiveParts) {
     this.with = parts
@@ -151,6 +153,7 @@ export class LiveQueries {
   remove(query: Query): void {
     this.end(query)
     this.loose.delete(query)
+    this.denied.delete(query)
     this.proceed()
   }
 
@@ -206,6 +209,17 @@ export class LiveQueries {
     for (const query of queries) if (this.queries.has(query)) query.route.ask(query)
   }
 
+  /** Asks again for the queries that were denied. They show their failure until they have another result. */
+  retryDenied(): void {
+    for (const query of [...this.denied]) {
+      if (!this.denied.delete(query)) continue
+      this.queries.add(query)
+      query.stage = "asking"
+      if (this.suspended.size > 0) this.suspended.add(query)
+      else query.route.ask(query)
+    }
+  }
+
   /** Runs several changes, and shows nothing in between. */
   together(change: () => void): void {
     if (this.isProceeding) return change()
@@ -248,6 +262,7 @@ export class LiveQueries {
     this.end(query)
     this.loose.set(query, result)
     if (result instanceof SynodError) this.with.onError(result)
+    else if (result._tag === "Failure") this.denied.add(query)
     this.proceed()
   }
 

@@ -52,6 +52,8 @@ export class PagesView extends View<Rows<unknown>> implements LivePages<unknown>
   private slices: ReadonlyArray<Slice> = []
   private loads = 0
   private isLoadingMore = false
+  /** Whether it was asked for more before its first answer, while a page may show the rows from its server. */
+  private wantsMore = false
   /** Where the pages on display end, if there are more rows. */
   private ends: ReadonlyArray<Cursor> | undefined
   private readonly between: Between
@@ -63,11 +65,9 @@ export class PagesView extends View<Rows<unknown>> implements LivePages<unknown>
 
   readonly loadMore = (): void => {
     const { ends, value } = this
+    this.wantsMore = value.status === "loading"
     if (value.status !== "success" || ends === undefined || this.isLoadingMore) return
-    this.loads++
-    this.isLoadingMore = true
-    this.value = { status: "success", data: { ...value.data, isLoadingMore: true } }
-    this.cutAt(ends)
+    this.extend(value.data, ends)
     this.notify()
   }
 
@@ -106,8 +106,18 @@ export class PagesView extends View<Rows<unknown>> implements LivePages<unknown>
     this.ends = next === undefined ? undefined : [...ends, next]
     this.isLoadingMore = false
     const rows = pages.flatMap((page) => page.rows)
-    this.value = { status: "success", data: { rows, hasMore: next !== undefined, isLoadingMore: false } }
+    const data = { rows, hasMore: next !== undefined, isLoadingMore: false }
+    this.value = { status: "success", data }
+    if (this.wantsMore && this.ends !== undefined) this.extend(data, this.ends)
+    this.wantsMore = false
     return true
+  }
+
+  private extend(shown: Rows<unknown>, ends: ReadonlyArray<Cursor>): void {
+    this.loads++
+    this.isLoadingMore = true
+    this.value = { status: "success", data: { ...shown, isLoadingMore: true } }
+    this.cutAt(ends)
   }
 
   /** Asks for pages that end at these cursors, and for one more. */

@@ -154,7 +154,7 @@ export const facadeOf = (core: Core): Controls => {
   const controls: Controls = {
     connection: core.connection,
     user: core.user,
-    refreshToken: () => core.tokens.refresh(),
+    refreshToken: () => core.refreshToken(),
     close: () => {
       core.close()
       return core.host.closed()

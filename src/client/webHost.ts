@@ -31,7 +31,9 @@ export const socketUrlOf = (address: string, base: string | undefined): URL => {
     throw new TypeError('createClient: the option "url" must not have a password; use the option "token"')
   }
   const path = url.pathname.replace(/\/+$/, "")
-  return new URL(url.origin.replace(/^http/, "ws") + (path.endsWith(socketPath) ? path : path + socketPath))
+  return new URL(
+    url.origin.replace(/^http/, "ws") + (path.endsWith(socketPath) ? path : path + socketPath) + url.search,
+  )
 }
 
 /** A page cannot set headers, so it offers the nodes' token as a subprotocol (`replicated/wire/token.ts`). */
@@ -159,16 +161,20 @@ const onWake = (listener: () => void): Cancel => {
 }
 
 export const webHost = (url: URL, nodeToken: string | undefined): Host => {
+  // A query may hold a secret, so messages leave it out.
+  const address = url.origin + url.pathname
   const open = new Set<Promise<void>>()
   const connect: Host["connect"] = (via, listener) => {
-    const target = `${url}?${explainParameter}${via === undefined ? "" : `&node=${encodeURIComponent(via)}`}`
+    const target = new URL(url)
+    target.searchParams.set(explainParameter, "")
+    if (via !== undefined) target.searchParams.set("node", via)
     try {
-      const line = new WebSocketLine(new WebSocket(target, protocolsOf(nodeToken)), url.href, listener)
+      const line = new WebSocketLine(new WebSocket(target, protocolsOf(nodeToken)), address, listener)
       open.add(line.closed.promise)
       line.closed.promise.then(() => open.delete(line.closed.promise))
       return line
     } catch (refusal) {
-      return refusedSocket(`${url}: ${refusal}`, listener)
+      return refusedSocket(`${address}: ${refusal}`, listener)
     }
   }
   return {

@@ -8,6 +8,7 @@ import { Atoms } from "@synod/synod/atom"
 import { ReplicatedLog } from "../../src/protocols/mod.ts"
 import { Replica } from "../../src/replicated/mod.ts"
 import { Desk, DeskServer } from "../client/shop.ts"
+import { tokenOf } from "../signIn/Provider.ts"
 
 class Rude extends Schema.TaggedError<Rude>()("Rude", {}) {}
 const Card = Schema.Struct({ text: Schema.String, list: Schema.String })
@@ -288,6 +289,21 @@ it("a new user finds no answer, update or result of the last, and a failed atom 
   expect(seen.slice(0, 6)).toEqual(["loading", "", "a", "a?", "a?b", "loading"])
   expect([seen.at(-1), ofDone.slice(-3)]).toEqual(["ac", ["Failure", "Initial", "Failure"]])
   expect(registry.get(close)._tag).toBe("Initial")
+})
+
+it("an atom that has failed asks again with the next token of the same user", async () => {
+  let iat = 1
+  const { run, synod, watch } = start(layerWith({ userToken: () => tokenOf({ sub: "ann", iat }) }))
+  const refresh = synod.call(() => SignIn.refresh)
+  await run(refresh, undefined)
+  const query = Stream.suspend(() => iat === 1 ? Stream.fail(new Rude()) : Board.live.List({ list: "todo" }))
+  const seen = watch(
+    Atom.map(synod.live(query), ({ _tag }) => _tag),
+  )
+  await expect.poll(() => seen.at(-1)).toBe("Failure")
+  iat = 2
+  await run(refresh, undefined)
+  await expect.poll(() => seen.slice(-2)).toEqual(["Failure", "Success"])
 })
 
 const sign = Effect.flatMap(Desk.client, (desk) => desk().Sign())

@@ -40,6 +40,18 @@ it(
 )
 
 it(
+  "leaves out the fields that a key or a payload does not declare, as the compiler allows them",
+  inShop(function* () {
+    const { synod } = yield* openPage()
+    const [row, paging] = [{ id: 1, text: "hi", isDone: true }, { limit: 5, colour: "red" }]
+    const shelf = synod.Shelf({ ...key, ...row })
+    yield* wait(shelf.Write({ ...row, notes: [row] }))
+    const { data } = yield* wait(synod.Shelf(key).Notes.pages(paging).ready())
+    expect(data?.rows).toEqual([{ id: 1, text: "hi" }])
+  }),
+)
+
+it(
   "opens nothing until it is used, reads without a session, and leaves nothing after close",
   inShop(function* () {
     const { device, synod } = yield* openPage<{ KeyValue: typeof KeyValue }>({ token: () => "ann" })

@@ -24,6 +24,7 @@ it.each([
 it.each([
   ["https://shop.example", "wss://shop.example/synod/v1"],
   ["ws://localhost:7200/synod/v1", "ws://localhost:7200/synod/v1"],
+  ["http://localhost:7200/?node=b#top", "ws://localhost:7200/synod/v1?node=b"],
   ["/api/", "wss://page.example/api/synod/v1"],
 ])("finds the socket of %s", (address, socket) => {
   expect(socketUrlOf(address, "https://page.example/rooms/7").href).toBe(socket)

@@ -264,3 +264,35 @@ it(
     expect(device.wakers.size).toBe(0)
   }),
 )
+
+it(
+  "loads more once it has its first rows, if it was asked to before",
+  inShop(function* () {
+    const shelf = (yield* openPage()).synod.Shelf(key)
+    yield* wait(shelf.Write({ notes: [1, 2, 3, 4, 5].map((id) => ({ id, text: "" })) }))
+    const notes = shelf.Notes.pages({ limit: 2 })
+    notes.loadMore()
+    const shown = record(notes)
+    yield* Effect.sleep("1 second")
+    expect(shown.map(({ data }) => [data?.rows.length, data?.isLoadingMore])).toEqual([[2, true], [4, false]])
+  }),
+)
+
+it(
+  "asks a denied query again with each new token, and shows no old failure after refreshToken",
+  inShop(function* () {
+    let token = "ann:old"
+    const { synod } = yield* openPage({ token: () => Promise.resolve(token) })
+    const { Me } = synod.Desk()
+    const shown = record(Me.live())
+    yield* until(() => shown.length > 0)
+    synod.refreshToken()
+    expect(Me.live().get().status).toBe("loading")
+    yield* Effect.sleep("20 seconds")
+    // The call is denied, and so fetches the new token.
+    token = "ann:new"
+    yield* wait(Me())
+    yield* Effect.sleep("1 second")
+    expect(shown.map(({ data, status }) => data ?? status)).toEqual(["failure", "loading", "failure", "ann"])
+  }),
+)

@@ -59,6 +59,15 @@ export class UserTokens {
     return asOneUser(Effect.flatMap(ownerAt(tokens), (owner) => use(() => tokens.isFormer(owner))))
   }
 
+  /** Waits for a token that differs from the present one. */
+  readonly next: Effect.Effect<void> = Effect.callback((resume) => {
+    const unsubscribe = this.tokens.subscribe(() => {
+      unsubscribe()
+      resume(Effect.void)
+    })
+    return Effect.sync(unsubscribe)
+  })
+
   /** Calls and reads that keep their user when they move to another partition. */
   tying({ call, query }: Requests): Requests {
     const tied = <A, E>(procedure: Procedure, request: Effect.Effect<A, E>) =>

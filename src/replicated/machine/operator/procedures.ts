@@ -87,6 +87,7 @@ const implement = <Payload, Success>(
   success: codecOf(success),
   error: codecOf(Wire.RowsRefused),
   schema: success,
+  payloadAst: payload.ast,
   hasQuickPayload: () => true,
   defect: () => undefined,
   // A full node must let an operator make room.
