@@ -28,7 +28,7 @@ const inCode = {
   "headers of a call": [wire.maxHeadersLength],
   "an `Idempotency-Key`": [machine.maxIdempotencyKeyLength],
   "a client's calls in flight, and likewise its reads": [client.maxInFlight],
-  "length of those calls, and of those reads": [knobs.maxInFlightLength],
+  "length of a client's calls in flight, and of its reads": [knobs.maxInFlightLength],
   "sessions": [standard.sessions],
   "life of an unused session": [standard.sessionTimeToLiveMs],
   "kept answers, one or all together": [standard.answersLength],
@@ -156,6 +156,7 @@ const besideTheCode = [
   "src/replicated/machine/operator/README.md#limits",
   "src/replicated/server/README.md#limits-of-connections",
   "src/replicated/server/README.md#limits-of-guests",
+  "src/replicated/server/README.md#limits-of-sessions",
   "src/services/groups/README.md#limits",
 ]
 
