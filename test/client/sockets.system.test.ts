@@ -45,6 +45,7 @@ it.live("takes at most 30 kB compressed, even unminified, and has neither Effect
     expect(sources.filter((path) => !path.startsWith("src/client/")).sort()).toEqual([
       "src/internal/Recent.ts",
       "src/internal/invariant.ts",
+      "src/model/clusters.ts",
       "src/replicated/wire/limits.ts",
       "src/replicated/wire/refusals.ts",
       "src/replicated/wire/shapes.ts",
