@@ -9,6 +9,7 @@ import { mapLeaves } from "../../campaign/services/randomCalls.ts"
 import { placeOfWaiting, type Row, type Waiting } from "../world/Contents.ts"
 import type { Rules } from "../world/Rules.ts"
 import { contents, pathTo, type Reached, startMs, type World } from "../world/World.ts"
+import type { Counters } from "./counters.ts"
 
 /** A row or a waiting entry: its text without numbers, and those numbers. */
 interface Part {
@@ -67,6 +68,12 @@ export const onlyCounts = (earlier: World, later: World): boolean => {
   if (pairs === undefined) return false
   const aims = pairs.filter(([was, is]) => was === is && is < startMs).map(([, is]) => is)
   return pairs.every(([was, is]) => was === is || (was < is && aims.every((aim) => aim < is)))
+}
+
+/** The numbers that have grown since an earlier world. None unless that is all that has changed. */
+export const countersSince = (earlier: World, later: World): Counters => {
+  const pairs = onlyCounts(earlier, later) ? numbersOf(earlier, later) : undefined
+  return new Map(pairs?.filter(([was, is]) => was < is).map(([was, is]) => [is, is - was]))
 }
 
 /** The entry that a step has taken from its outbox. */

@@ -10,7 +10,8 @@ import { kindOf, type Step } from "../Step.ts"
 import type { Waiting } from "../world/Contents.ts"
 import { dateOf, firing, nextTimers, type Rules } from "../world/Rules.ts"
 import { contents, pathTo, type Reached, type World } from "../world/World.ts"
-import { hasDrawn, haveAllRun, onlyCounts, repeats } from "./circles.ts"
+import { countersSince, hasDrawn, haveAllRun, repeats } from "./circles.ts"
+import { ahead, roundsToMilestones } from "./counters.ts"
 
 /** How long to wait for rest. */
 export interface Patience {
@@ -26,6 +27,9 @@ export const fullPatience: Patience = { steps: 1000, timers: 1500, isTrial: fals
 
 /** A job that keeps failing is given up after so many attempts, as by its default retries. */
 const maxAttempts = 11
+
+/** The most steps in one round of a loop that counts. */
+const maxRoundSteps = 20
 
 /** How many steps of endless work a story shows. */
 export const shownSteps = 6
@@ -87,13 +91,32 @@ const outlastsTimers = (rules: Rules, from: World, dice: Dice, steps: number): b
 /** A real retry comes after a pause, and may come more often than here. */
 const isRetry = ({ last: { event } }: Reached): boolean => event._tag === "Restarted"
 
-/**
- * Whether one of the `earlier` worlds has come back, although all its work has run, and neither time nor chance has had a
- * part since `middle`. A counter is no circle, since its handler may stop at any number.
- */
-const isCircle = (rules: Rules, earlier: ReadonlyArray<World>, middle: World, last: World): boolean =>
-  last.nowMs === middle.nowMs && !hasDrawn(rules, middle, last) && !pathTo(last, middle.depth).some(isRetry) &&
-  earlier.some((one) => repeats(one, last) && haveAllRun(contents(one).waiting.filter(isWork), one, last))
+/** Whether all work of an earlier world has had its turn. */
+const hasAllRun = (earlier: World, later: World): boolean =>
+  haveAllRun(contents(earlier).waiting.filter(isWork), earlier, later)
+
+/** Whether a loop that only counts goes on as before when its counters pass each number at which it might stop. */
+const countsForEver = (rules: Rules, last: World, dice: Dice): boolean => {
+  const counts = (earlier: World, later: World) => countersSince(earlier, later).size > 0 && hasAllRun(earlier, later)
+  const before = pathTo(last, last.depth - maxRoundSteps).findLast((one) => counts(one, last))
+  if (before === undefined) return false
+  const counters = countersSince(before, last)
+  const steps = last.depth - before.depth
+  return roundsToMilestones(counters).every((rounds) => {
+    const moved = ahead(last, counters, rounds)
+    if (moved === undefined) return false
+    const later = work(rules, moved, dice, 4 * steps)
+    return later.problem === undefined && later.depth === moved.depth + 4 * steps && counts(moved, later)
+  })
+}
+
+/** Whether the work goes round in a circle, in which neither time nor chance has had a part since `middle`. */
+const isCircle = (rules: Rules, from: World, middle: World, last: World, dice: Dice): boolean => {
+  if (last.nowMs !== middle.nowMs || hasDrawn(rules, middle, last)) return false
+  if (pathTo(last, middle.depth).some(isRetry)) return false
+  const comesBack = (earlier: World) => repeats(earlier, last) && hasAllRun(earlier, last)
+  return pathTo(middle, from.depth).some(comesBack) || countsForEver(rules, last, dice)
+}
 
 const namesIn = (worlds: ReadonlyArray<Reached>): string => {
   const names = worlds.flatMap(({ last: { step } }) => {
@@ -125,15 +148,11 @@ export const drain = (rules: Rules, from: World, dice: Dice, { isTrial, steps }:
     last = work(rules, middle, dice, round)
   }
   if (isOver(middle, last)) return last
-  const earlier = pathTo(middle, from.depth)
-  if (isTrial || (isCircle(rules, earlier, middle, last) && outlastsTimers(rules, last, dice, round))) {
+  if (isTrial || (isCircle(rules, from, middle, last, dice) && outlastsTimers(rules, last, dice, round))) {
     return endless(from, middle, last)
   }
   const names = namesIn(pathTo(last, middle.depth))
-  const hint = earlier.some((one) => onlyCounts(one, last) && !repeats(one, last))
-    ? ". Only counters were still growing, so look for an endless loop, or bound them with an invariant"
-    : ""
   const limit = `the search gave up after ${counted(steps, "step")}`
-  rules.unjudged.add(`whether ${names} would come to an end, and what holds then; ${limit}${hint}`)
+  rules.unjudged.add(`whether ${names} would come to an end, and what holds then; ${limit}`)
   return last
 }

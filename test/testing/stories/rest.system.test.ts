@@ -58,6 +58,8 @@ const parts = {
   hourly: (debt: Self) => debt.timer("tick", { every: "1 hour" }).Step(),
   quarterly: (debt: Self) => debt.timer("tick", { every: "91 days" }).Step(),
   forgiveAt5000: (debt: Self) => Effect.flatMap(debt.state, ({ paid }) => paid === 5000 ? forgive(debt) : Effect.void),
+  forgiveBeyond: (debt: Self) =>
+    Effect.flatMap(debt.state, ({ paid }) => paid > 123_456_789 ? forgive(debt) : Effect.void),
   forgiveAt7: (debt: Self) =>
     forgiveIf(debt, Effect.map(Clock.currentTimeMillis, (nowMs) => new Date(nowMs).getUTCHours() === 7)),
   forgiveByLuck: (debt: Self) => forgiveIf(debt, isLucky),
@@ -114,6 +116,8 @@ it.each<[string, string, number, Parts, Parts]>([
   ["a loop that changes nothing, beside a large number", "endless", 9000, ["again"], ["again"]],
   ["a job whose result enqueues it again", "endless", 1, ["echo"], []],
   ["a loop that doubles its messages", "endless", 1, ["again"], ["again", "again"]],
+  ["a loop that only counts", "endless", -1, ["again"], ["pay", "again"]],
+  ["a loop that counts beyond a number in its code", "not judged", -1, ["again"], ["pay", "forgiveBeyond", "again"]],
   ["a loop that counts up to a number in its code", "not judged", -1, ["again"], ["pay", "forgiveAt5000", "again"]],
   ["a loop that ends by luck", "not judged", 1, ["again"], ["forgiveByLuck", "again"]],
   ["a loop of jobs that ends by luck", "not judged", 1, ["draw"], []],
