@@ -71,7 +71,10 @@ const tells: Readonly<Record<string, RegExp>> = {
 const shared = "problems/tell.ts"
 
 /** The examples that are quoted elsewhere than on the page of the same name. */
-const quotedIn: Record<string, string> = { "primary-backup.ts": "src/protocols/primary-backup/README.md#a-bare-log" }
+const quotedIn: Record<string, string> = {
+  "explorer.ts": "src/testing/explore/README.md#fairness",
+  "primary-backup.ts": "src/protocols/primary-backup/README.md#a-bare-log",
+}
 
 /** The lines that a page of docs quotes from what the example prints. */
 const quotedFrom = (example: string): ReadonlyArray<string> => {

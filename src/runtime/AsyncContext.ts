@@ -33,10 +33,10 @@ const releaseAllSuspensions = (): void => {
 }
 
 /**
- * Keeps the fibers of this process from growing with each suspension, as they would on Deno, and then runs an effect. A program
- * that has made a client or a node does not need it. In any other, wrap a long loop in it: on Deno 2.9.6, a fiber keeps 450
- * bytes for each time that it was suspended. The cure applies to the whole process, and `AsyncLocalStorage` keeps
- * working.
+ * Keeps the fibers of this process from growing with each suspension, and then runs an effect. On Deno 2.9.6, a fiber
+ * otherwise keeps 450 bytes for each time that it was suspended. `AsyncLocalStorage` keeps working.
+ *
+ * Making a client or a node does the same for the whole process. In a program that makes neither, wrap a long loop in this.
  */
 export const inFlatMemory = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
   Effect.andThen(Effect.sync(releaseAllSuspensions), effect)
