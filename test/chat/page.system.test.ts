@@ -104,6 +104,8 @@ it("two users chat while the leader is killed and a second version is deployed",
   // These posts are in capitals, since each may be stored before the migration or after it.
   for (const node of [leader, ...others]) await Promise.all([start(node, second), write(bob, node.toUpperCase())])
   await shows(bob, "AFTER THE KILL")
+  // Ada's post must not overtake those that still wait in Bob's page.
+  for (const node of names) await shows(bob, node.toUpperCase())
   await write(ada, "deployed")
   await shows(bob, "deployed")
   const migrated = [...old, markup, "after the kill", leader, ...others].map((text) => text.toUpperCase())
@@ -119,8 +121,14 @@ it("two users chat while the leader is killed and a second version is deployed",
   // The page renews its tokens, and offers the sign-in once the provider has ended the session.
   await bob.getByRole("button", { name: "Sign out" }).click()
   provider.lifetimeSeconds = 2
+  // A sign-in keeps the address, even one with a parameter that providers use too.
+  const address = `${url}?state=open#top`
+  await bob.goto(address)
   await signIn(bob, "cy")
-  await expect.poll(() => provider.renewals, { timeout: 60_000 }).toBeGreaterThan(1)
+  expect(bob.url()).toBe(address)
+  provider.hiccups = 1
+  const renewals = provider.renewals
+  await expect.poll(() => provider.renewals, { timeout: 60_000 }).toBeGreaterThan(renewals + 1)
   expect(await bob.textContent("body")).toContain(provider.idOf("cy"))
   provider.sessions.clear()
   await bob.getByRole("button", { name: "Sign in" }).waitFor()

@@ -169,6 +169,13 @@ const refused: ReadonlyArray<readonly [what: string, source: string, because: Re
     /'Set' does not exist/,
   ],
   ["an initial state of another type", service({ initial: `initial: 0,` }), /^Type 'number' is not assignable to type/],
+  [
+    "an actor that sends to one that it does not use, and the error names the cure",
+    `${prelude}import * as Actor from "../src/actors/Actor.ts"
+    const [A, B] = [Actor.make("A", { rpcs: RpcGroup.make(Add) }), Actor.make("B", { rpcs: RpcGroup.make(Add) })]
+    Actor.implement(A, { handlers: { *Add(payload) { yield* B.send().Add(payload); return 1 } } })`,
+    /^Type '"B"' is not assignable to type .*"or a name that you add to the option uses"/,
+  ],
   ["deadlines that fail", deadlines(`return yield* new TooMuch({ by: 1 })`), /TooMuch.+never/],
   ["deadlines that return an answer", deadlines(`return [state, 1]`), /number/],
 ]

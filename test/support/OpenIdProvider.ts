@@ -14,6 +14,8 @@ const form = `<link rel="icon" href="data:,"><form method="post"><input name="us
 export class OpenIdProvider {
   lifetimeSeconds = 3600
   renewals = 0
+  /** How many of the next requests for a token it puts off. */
+  hiccups = 0
   /** The name of the user of each refresh token. Each works once. */
   readonly sessions = new Map<string, string>()
   private readonly codes = new Map<string, { readonly name: string; readonly request: URLSearchParams }>()
@@ -63,6 +65,10 @@ export class OpenIdProvider {
       case "POST /authorize":
         return this.authorize(`${body.get("user")}`, searchParams)
       case "POST /token":
+        if (this.hiccups > 0) {
+          this.hiccups--
+          return json({ error: "temporarily_unavailable" }, 503)
+        }
         return this.grant(body.get("grant_type") === "refresh_token" ? this.renew(body) : this.redeem(body))
       default:
         return json({}, 404)
