@@ -5,10 +5,11 @@
  */
 import { builtin } from "../builtin.ts"
 import { once } from "../memoize.ts"
+import { unlessReadOnly } from "../unlessReadOnly.ts"
 
 type End = (...args: ReadonlyArray<never>) => unknown
 
-/** Where a function is that ends the process. Every batch replaces it twice, and `Reflect.set` is slow. */
+/** Where a function is that ends the process. */
 interface Place {
   readonly get: () => End | undefined
   readonly set: (end: End) => void
@@ -19,11 +20,11 @@ const places = once((): ReadonlyArray<Place> => {
   const process: { exit: End } = builtin("node:process")
   const host: { readonly Deno?: { exit: End }; readonly process?: object; close?: End } = globalThis
   const { Deno } = host
-  const ofNode: Place = { get: () => process.exit, set: (end) => process.exit = end }
+  const ofNode: Place = { get: () => process.exit, set: unlessReadOnly((end) => process.exit = end) }
   return Deno === undefined ? [ofNode] : [
     ofNode,
-    { get: () => Deno.exit, set: (end) => Deno.exit = end },
-    { get: () => host.close, set: (end) => host.close = end },
+    { get: () => Deno.exit, set: unlessReadOnly((end) => Deno.exit = end) },
+    { get: () => host.close, set: unlessReadOnly((end) => host.close = end) },
   ]
 })
 

@@ -15,6 +15,7 @@ import { markAsyncIds } from "../private/asyncIds.ts"
 import { markGlobals } from "../private/effect.ts"
 import { currentBlame, restoreBlame, withBlame } from "../strays/blame.ts"
 import { guardExits, refuseExit } from "../strays/exits.ts"
+import { unlessReadOnly } from "../unlessReadOnly.ts"
 import { markUsage, processorMs } from "./usage.ts"
 import { exempt } from "./stalls.ts"
 import { watch } from "./watchdog.ts"
@@ -83,6 +84,8 @@ const safeConsoleOf = memoizeLast((own: Console) =>
   })
 )
 
+const setConsole = unlessReadOnly((console: Console) => globalThis.console = console)
+
 const attempt = <A>(limitMs: number, run: () => A): Option.Option<A> => {
   const resetGlobals = markGlobals(globalThis)
   const resetAsyncIds = markAsyncIds()
@@ -92,10 +95,10 @@ const attempt = <A>(limitMs: number, run: () => A): Option.Option<A> => {
   const allowExits = guardExits(refuseExit)
   let ended: Result.Result<A, unknown> | undefined
   try {
-    globalThis.console = safeConsoleOf(console)
+    setConsole(safeConsoleOf(console))
     ended = exempt(() => watch(run, limitMs + graceMs))
   } finally {
-    globalThis.console = console
+    setConsole(console)
     allowExits()
   }
   // After that time, native code may have turned the stop into an error, and the function may have caught it.
