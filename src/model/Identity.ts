@@ -6,9 +6,7 @@
  * @module
  */
 import { Schema } from "effect"
-import { describe } from "./clusters.ts"
-
-export { describe }
+import * as Clusters from "./clusters.ts"
 
 const ancestors = Schema.Array(Schema.String)
 
@@ -24,6 +22,9 @@ export const Identity = Schema.Struct({
   ancestors,
 })
 export type Identity = typeof Identity.Type
+
+/** Names a cluster in a message. */
+export const describe: (cluster: Identity) => string = Clusters.describe
 
 /** Whether two nodes may be of one cluster. */
 export const mayBeSame = (one: Identity, other: Identity): boolean =>

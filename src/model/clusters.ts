@@ -3,7 +3,13 @@
  *
  * @module
  */
-import type { Identity } from "./Identity.ts"
+
+/** What the Schema `Identity` decodes to. */
+interface Identity {
+  readonly name: string
+  readonly id: string | null
+  readonly ancestors: ReadonlyArray<string>
+}
 
 /** Names a cluster in a message. */
 export const describe = ({ id, name }: Identity): string => `cluster "${name}" (${id ?? "no id yet"})`
