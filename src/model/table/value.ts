@@ -376,6 +376,8 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
     this.#observer?.read(key)
     if (this.#source?.lends === true) return this.#rows.get(key)
     if (isTuple(key) && isTuple(this.#foundKey) ? !isSame(key, this.#foundKey) : key !== this.#foundKey) {
+      // A time limit may stop this at any point, and the table outlives that. So the old key must go first.
+      this.#foundKey = undefined
       this.#found = this.#rows.get(key)
       // Its caller may change a tuple afterwards.
       this.#foundKey = isTuple(key) ? [...key] : key
