@@ -164,17 +164,25 @@ export const pickedFromKeyBy = (source: string): Fields | undefined => {
 // ---------------------------------------------------------------------------------------------------------------------
 // Functions that take the name of a field from a variable, as `(row) => row[field]` does.
 
-/** Without these, and without calls of other functions, a function ends and changes nothing. */
-const mayHaveEffect = /^(for|while|do|new|delete|async|instanceof|\+\+|--|(\*\*|<<|>>>?|&&|\|\||\?\?|[-+*/%&|^])?=)$/
+/** A function with one of these may not end, or may fail after it has returned. */
+const mayRunOn = /^(for|while|do|async)$/
 
-const isOfValues = (method: string): boolean => method.slice(1) in String.prototype || method.slice(1) in Date.prototype
+const mayChange = /^(new|delete|\+\+|--|(\*\*|<<|>>>?|&&|\|\||\?\?|[-+*/%&|^])?=)$/
 
+/** Standard functions and methods that change nothing. */
+const harmlessCalls = new Set([
+  ..."String Number Boolean .map .filter .join .floor .ceil .round .trunc .abs .min .max .getTime".split(" "),
+  ...Object.getOwnPropertyNames(String.prototype).map((name) => `.${name}`),
+])
+
+/** Whether a function assigns nothing, and calls no code of its program. */
 const isHarmless = (tokens: ReadonlyArray<string>): boolean => {
   const parameters = tokens[0] === "(" || tokens[1] === "=>" ? 0 : tokens.indexOf("(")
   return tokens.every((token, at) => {
     const before = tokens[at - 1]
-    const isCall = /^[(`]/.test(token) && at > parameters && (endsOperand(before) || before === "?.") && before !== "if"
-    return isCall ? isOfValues(String(before)) : tokens[at - 2] === "const" || !mayHaveEffect.test(token)
+    const followsCallee = at > parameters && (endsOperand(before) || before === "?.") && before !== "if"
+    if (followsCallee && /^[(`]/.test(token)) return harmlessCalls.has(String(before))
+    return tokens[at - 2] === "const" || !mayChange.test(token)
   })
 }
 
@@ -187,13 +195,13 @@ const hasComputedName = (tokens: ReadonlyArray<string>): boolean =>
     return token === "[" && (isAccess || isOfPattern) && !/^["'\d]/.test(String(tokens[at + 1]))
   })
 
-/** Stands for any value, and notes the names of all fields that are read from it, or from those. */
-const noting = (names: Array<string>): object => {
+/** Stands for any value, and reports the name of each field that is read from it, or from those. */
+const standIn = (onRead: (name: string) => void): object => {
   const value: object = new Proxy(() => {}, {
     apply: () => value,
     get: (_, name) => {
       if (typeof name === "symbol") return name === Symbol.toPrimitive ? () => 1 : undefined
-      names.push(name)
+      onRead(name)
       return value
     },
   })
@@ -201,17 +209,25 @@ const noting = (names: Array<string>): object => {
 }
 
 /**
- * All fields that a function reads, in their order, if it takes a name from a variable. Then only they tell two functions of one
- * factory apart. It runs the function to find them, unless that may have an effect.
+ * The fields that a function reads, in their order, if it takes a name from a variable. Then only they tell two functions of one
+ * factory apart. It runs the function to find them. One that calls other code is stopped at its first read, so that code gets no
+ * made-up value.
  */
 export const hiddenReadsOf = (fn: object): ReadonlyArray<string> | undefined => {
   const tokens = tokensOf(String(fn))
-  if (typeof fn !== "function" || !hasComputedName(tokens) || !isHarmless(tokens)) return undefined
+  const isBound = tokens.join(" ").endsWith("{ [ native code ] }")
+  if (typeof fn !== "function" || !(isBound || hasComputedName(tokens))) return undefined
+  if (tokens.some((token) => mayRunOn.test(token))) return undefined
+  const mayFinish = !isBound && isHarmless(tokens)
   const names: Array<string> = []
+  const row = standIn((name) => {
+    names.push(name)
+    if (!mayFinish) throw new Error("this is no real row")
+  })
   try {
-    fn(noting(names), noting(names))
+    fn(row, row)
   } catch {
-    // It needs a real row. The names up to here still count.
+    // The names up to here still count.
   }
-  return names
+  return names.length === 0 ? undefined : names
 }

@@ -115,8 +115,18 @@ it("two functions that differ only in parentheses are two indexes", () => {
 type Line = typeof Line.Type
 type Field = keyof Line
 
+const halved = (value: number) => value / 2
+
 it.each<(field: Field) => (line: Line) => Table.Key | undefined>([
   (field) => (line) => line[field],
+  (field) => ((name: Field, line: Line) => line[name]).bind(null, field),
+  (field) => (line) => {
+    const { [field]: value } = line
+    return value
+  },
+  (field) => (line) => halved(line[field]),
+  (field) => (line) => [line.id, String(Math.floor(line[field]))],
+  (field) => (line) => (["id", field] as const).map((name) => line[name]).join(),
   (field) => ({ [field]: value }) => value,
   (field) => (line) => line.net + line.tax - line[field],
   (field) => (line) => `${line[field]}`.toLowerCase(),
@@ -126,7 +136,7 @@ it.each<(field: Field) => (line: Line) => Table.Key | undefined>([
   expect(by(factory("net")).agreesWith(by(factory("net")).header, "index")).toBe(true)
 })
 
-it("a function that may have an effect does not run before there is a row", () => {
+it("no other code gets a made-up value from an index function", () => {
   const seen: Array<unknown> = []
   const note = (value: number) => seen.push(value)
   const field: Field = "net"
