@@ -192,11 +192,6 @@ export class PayloadMigrations implements Reading {
     return new PayloadMigrations(this.steps, { path: ["payload", "payload"], limits: this.limits })
   }
 
-  /** Whether a version stands for some of these steps, from the first one on. */
-  knows(version: Waiting["version"]): boolean {
-    return this.versions.includes(version)
-  }
-
   /** The names of the steps that a payload has yet to pass; none if a version with other steps has made it. */
   pendingFor({ version }: Pick<Waiting, "version">): ReadonlyArray<string> {
     const passed = this.versions.indexOf(version)

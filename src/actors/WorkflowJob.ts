@@ -19,8 +19,6 @@ export interface Options {
    * payload. Default: none.
    */
   readonly migrations?: ReadonlyArray<OfPayload>
-  /** The steps that convert results which wait for `onResult`. Those that the engine keeps are not converted. Default: none. */
-  readonly resultMigrations?: Job.ResultSteps
 }
 
 /**
@@ -36,7 +34,7 @@ export const make = <
   workflow: Workflow.Workflow<Name, Payload, Success, Error>,
   options: Options = {},
 ): Job.Job<Name, Payload["Type"], Success["Type"], Error["Type"]> => {
-  checkOptions(`the job "${workflow._tag}"`, options, { migrations: "array", resultMigrations: "any" }, "all")
+  checkOptions(`the job "${workflow._tag}"`, options, { migrations: "array" }, "all")
   const attempt = (payload: Payload["Type"], { begin: onSuspended, hasWaited, identify, isCancelled }: Waiting) =>
     workflow.executionId(payload).pipe(
       Effect.flatMap(identify),

@@ -26,22 +26,22 @@ const decodeWith = (codec: Decoder, json: Schema.Json): Result.Result<unknown, s
   return Result.fail(`its payload does not match the Schema: ${messageOf(Cause.squash(decoded.cause))}`)
 }
 
-const readWith = (codec: Decoder, read: () => Schema.Json): Result.Result<unknown, string> =>
-  Result.flatMap(Result.try({ try: read, catch: messageOf }), (json) => decodeWith(codec, json))
-
 const faultAmong = (read: Result.Result<unknown, string>): string | undefined =>
   Result.isFailure(read) ? read.failure : undefined
 
-/** Why some JSON cannot be migrated, or why a codec refuses it; `undefined` if it does not. */
-export const faultIn = (codec: Decoder, read: () => Schema.Json): string | undefined =>
-  faultAmong(readWith(codec, read))
+/** Why a codec refuses this JSON; `undefined` if it does not. */
+export const faultIn = (codec: Decoder, json: Schema.Json): string | undefined => faultAmong(decodeWith(codec, json))
 
 /** Migrates and decodes a payload, or says why it cannot. */
 export const readPayload = (
   codec: Decoder,
   migrations: Reading,
   waiting: Waiting,
-): Result.Result<unknown, string> => readWith(codec, () => migrations.read(waiting))
+): Result.Result<unknown, string> =>
+  Result.flatMap(
+    Result.try({ try: () => migrations.read(waiting), catch: messageOf }),
+    (json) => decodeWith(codec, json),
+  )
 
 /** Why a payload cannot be read; `undefined` if it can. */
 export const faultInPayload = (...given: Parameters<typeof readPayload>): string | undefined =>

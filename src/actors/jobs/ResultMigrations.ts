@@ -57,10 +57,10 @@ export class ResultMigrations {
     return JSON.stringify({ ...answer.json, ...answer.steps.stamp })
   }
 
-  /** Whether a version with other steps has made a result, as during a deploy. */
+  /** Whether a version with fewer, more or other steps has made a result, as during a deploy. */
   isOfOtherVersion(result: Schema.Json): boolean {
     const answer = this.answerIn(result)
-    return answer !== undefined && !answer.steps.knows(answer.version)
+    return answer !== undefined && answer.version !== answer.steps.stamp.version
   }
 
   /** A result in this version's form. Throws if a step fails, or if a version with other steps has made it. */

@@ -269,9 +269,9 @@ const faultOfResult = ({ jobs }: Type, job: Job, { result }: Ending): string | u
   const work = worker && works.get(worker.offer)
   const json: Schema.Json = JSON.parse(result)
   if (typeof json === "string") return json
-  // During a deploy, such a result waits in its lane for the next leader.
+  // Such a result is checked when its turn comes. If need be, it waits in its lane for a version that can read it.
   if (work === undefined || work.resultMigrations.isOfOtherVersion(json)) return undefined
-  return faultIn(work.results(), () => work.resultMigrations.read(json))
+  return faultIn(work.results(), work.resultMigrations.read(json))
 }
 
 const resultOf = (

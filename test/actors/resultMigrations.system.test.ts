@@ -2,7 +2,9 @@
 import { expect, it } from "@effect/vitest"
 import { Effect, Result, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
+import { Workflow } from "effect/workflow"
 import { Actor, Job, Migration, ReadOnly } from "@synod/synod"
+import { WorkflowJob } from "@synod/synod/effect"
 import { TestCluster } from "@synod/synod/testing"
 import * as Admin from "../../src/actors/admin.ts"
 import { inCluster } from "./fixture.ts"
@@ -98,6 +100,13 @@ inCluster("the result of an earlier version's worker is converted", function* ()
   expect(yield* seenLater).toEqual(["Success 300"])
 }, mixed(inCents, {}))
 
+inCluster("such a result waits while its step fails, and goes on once that is corrected", function* () {
+  yield* sell(3)
+  expect(yield* faults).toEqual([expect.stringContaining('its result fails the migration "cents"')])
+  yield* deploy(inCents)
+  expect(yield* seenLater).toEqual(["Success 300"])
+}, mixed({ success: [scaled("cents", NaN)] }, {}))
+
 inCluster("the result of a later version's worker waits for the nodes, and needs no operator", function* () {
   yield* sell(3)
   expect(yield* Effect.flatMap(Till.client, (till) => till().Seen())).toEqual([])
@@ -117,4 +126,9 @@ it("steps that do not say what they convert are refused", () => {
   expect(() => versionWith(inCents.success as never)).toThrow("write { success: [step] } or { error: [step] }")
   expect(() => versionWith({ sucess: [] } as never)).toThrow('"sucess"')
   expect(() => versionWith({ error: [...inCents.error, ...inCents.error] })).toThrow("two migrations are named")
+})
+
+it("a job that starts a workflow takes no steps, since its worker cannot tell which version has made the result", () => {
+  const Ship = Workflow.make("Ship", { payload: Amount, idempotencyKey: () => "one" })
+  expect(() => WorkflowJob.make(Ship, { resultMigrations: inCents } as never)).toThrow('"resultMigrations"')
 })
