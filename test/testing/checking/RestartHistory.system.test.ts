@@ -4,7 +4,7 @@ import { type History, Linearizability, Models, RestartHistory } from "../../../
 import { between, oneOf } from "../../support/chance.ts"
 import { blocks, range, replay } from "../../support/seeds.ts"
 
-const file = "test/testing/checking/RestartHistory.test.ts"
+const file = "test/testing/checking/RestartHistory.system.test.ts"
 
 /** `1 0-10` writes the value 1 from 0 ms to 10 ms; `- 0-10` deletes. Without the last number the outcome is unknown. */
 const violations = (writes: string, found: string | undefined) =>
