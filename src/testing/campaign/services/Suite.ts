@@ -104,7 +104,7 @@ export interface Suite {
   readonly services: Services
   /** The subject, and those of the others that do not come with Synod. */
   readonly called: Services
-  /** Those of them whose reads a client follows as live queries. Synod's own workloads do that themselves. */
+  /** The called services whose reads a client follows as live queries. Synod's own workloads do that themselves. */
   readonly followed: Services
   readonly invariants: ReadonlyArray<Invariant>
   readonly standIns: ReadonlyArray<StandIn>
