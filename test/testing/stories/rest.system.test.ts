@@ -133,6 +133,7 @@ it.each<[string, string, number, Parts, Parts]>([
   ["a job that is set aside", "not judged", 1, ["doom"], []],
   ["a timer that changes nothing", "rest", 1, ["tick"], []],
   ["a timer that counts up to a number in its code", "not judged", -1, ["tick"], ["pay", "forgiveAt5000"]],
+  ["a timer that only counts", "rest", -1, ["tick"], ["pay"]],
   ["a timer that has only counted for twenty years", "rest", -1, ["quarterly"], ["pay"]],
   ["a timer that acts only at 7 o'clock", "holds", 1, ["hourly"], ["forgiveAt7"]],
   ["a timer that acts by luck", "not judged", 1, ["tick"], ["forgiveByLuck"]],

@@ -70,10 +70,10 @@ export const onlyCounts = (earlier: World, later: World): boolean => {
   return pairs.every(([was, is]) => was === is || (was < is && aims.every((aim) => aim < is)))
 }
 
-/** The numbers that have grown since an earlier world. None unless that is all that has changed. */
+/** The numbers that have grown since an earlier world. None if anything but those and dates has changed. */
 export const countersSince = (earlier: World, later: World): Counters => {
   const pairs = onlyCounts(earlier, later) ? numbersOf(earlier, later) : undefined
-  return new Map(pairs?.filter(([was, is]) => was < is).map(([was, is]) => [is, is - was]))
+  return new Map(pairs?.filter(([was, is]) => was < is && is < startMs).map(([was, is]) => [is, is - was]))
 }
 
 /** The entry that a step has taken from its outbox. */

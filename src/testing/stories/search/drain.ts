@@ -28,8 +28,8 @@ export const fullPatience: Patience = { steps: 1000, timers: 1500, isTrial: fals
 /** A job that keeps failing is given up after so many attempts, as by its default retries. */
 const maxAttempts = 11
 
-/** The most steps in one round of a loop that counts. */
-const maxRoundSteps = 20
+/** The most steps, or timers, in one round of a loop that counts. */
+export const maxRoundSteps = 20
 
 /** How many steps of endless work a story shows. */
 export const shownSteps = 6

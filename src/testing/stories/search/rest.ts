@@ -10,8 +10,9 @@ import { Chance } from "../world/Chance.ts"
 import { contentsOf, keysOf, type Waiting } from "../world/Contents.ts"
 import { firing, nextTimers, type Rules } from "../world/Rules.ts"
 import { contents, pathTo, type Problem, type Reached, type World } from "../world/World.ts"
-import { hasDrawn, haveAllRun, onlyAges, onlyCounts } from "./circles.ts"
-import { drain, fullPatience, isQuiet, leap, leapMs, type Patience, timersOf } from "./drain.ts"
+import { countersSince, hasDrawn, haveAllRun, onlyAges, onlyCounts } from "./circles.ts"
+import { ahead, roundsToMilestones } from "./counters.ts"
+import { drain, fullPatience, isQuiet, leap, leapMs, maxRoundSteps, type Patience, timersOf } from "./drain.ts"
 import { Renaming } from "./Renaming.ts"
 
 /** How many timers fire if the invariants hold meanwhile. */
@@ -55,13 +56,38 @@ const hasRunForYears = (world: World, { entry: { everyMs, name }, from }: Waitin
   return everyMs !== undefined && everyMs * pathTo(world).filter(isItsTick).length >= leapMs
 }
 
+/** Whether an invariant at rest stays broken while so many timers fire. */
+const staysBroken = (rules: Rules, from: World, dice: Dice, timers: number): boolean => {
+  let world = from
+  for (let fired = 0; fired < timers; fired++) {
+    const next = fireNext(rules, world, timersBeforeLeap + 1)
+    if (next === undefined) return false
+    world = drain(rules, next, dice)
+    if (world.problem !== undefined || !isQuiet(world) || rules.problemAtRest(world) === undefined) return false
+  }
+  return onlyCounts(from, world)
+}
+
+/** Whether timers that only count mend nothing when their counters pass each number at which they might. */
+const countForEver = (rules: Rules, broken: ReadonlyArray<World>, last: World, dice: Dice): boolean => {
+  const recent = broken.slice(-maxRoundSteps, -1).toReversed()
+  const before = recent.find((one) => countersSince(one, last).size > 0 && haveAllRun(timersOf(one), one, last))
+  if (before === undefined) return false
+  const counters = countersSince(before, last)
+  return roundsToMilestones(counters).every((rounds) => {
+    const moved = ahead(last, counters, rounds)
+    return moved !== undefined && staysBroken(rules, moved, dice, 4 * (recent.indexOf(before) + 1))
+  })
+}
+
 /** Whether the later half of the timers has led nowhere. `broken` has the world before each timer. */
-const areIdle = (rules: Rules, broken: ReadonlyArray<World>, last: World): boolean => {
+const areIdle = (rules: Rules, broken: ReadonlyArray<World>, last: World, dice: Dice): boolean => {
   const candidates = broken.slice(0, broken.length / 2)
   const middle = candidates.at(-1)
   if (middle === undefined || hasDrawn(rules, middle, last)) return false
   const isAlike = timersOf(last).every((timer) => hasRunForYears(last, timer)) ? onlyCounts : onlyAges
-  return haveAllRun(timersOf(middle), middle, last) && candidates.some((earlier) => isAlike(earlier, last))
+  return haveAllRun(timersOf(middle), middle, last) &&
+    (candidates.some((earlier) => isAlike(earlier, last)) || countForEver(rules, broken, last, dice))
 }
 
 const isOfSingleTimer = ({ last: { event, step } }: Reached): boolean =>
@@ -102,7 +128,7 @@ export const settle = (rules: Rules, from: World, patience: Patience = fullPatie
     const isAtLimit = fired >= patience.timers
     const next = isAtLimit ? undefined : fireNext(rules, world, fired)
     if (next === undefined) {
-      if (patience.isTrial || areIdle(rules, broken, world)) return endOfStory(broken) ?? world
+      if (patience.isTrial || areIdle(rules, broken, world, dice)) return endOfStory(broken) ?? world
       return problem ? giveUp(rules, world, problem, "the search gave up on its timers") : world
     }
     world = drain(rules, next, dice, patience)
