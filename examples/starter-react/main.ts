@@ -8,4 +8,4 @@ import { signIn } from "./server/signIn.ts"
 export const services = [TasksServer.provide(signIn)]
 export { invariants }
 
-if (import.meta.main) main({ services, openRoutes, invariants })
+main({ services, openRoutes, invariants })

@@ -6,4 +6,4 @@ import { invariants, StockServer } from "./service.ts"
 export const services = [StockServer]
 export { invariants }
 
-if (import.meta.main) main({ services, invariants })
+main({ services, invariants })
