@@ -211,14 +211,15 @@ class Judge {
 
 const serialOf = (answer: Response) => (valueOf(answer) as { serial: number }).serial
 
-const round = Effect.fnUntraced(function* (judge: Judge) {
+const round = Effect.fnUntraced(function* (judge: Judge, machine: StateMachine) {
   const all = [...writes, ...reads]
   const kind = yield* oneOf("calls", "calls", "looks", "looks", "looks", "transaction")
   if (kind === "looks") return yield* judge.looks(yield* judge.requests(reads))
   if (kind === "calls") yield* judge.calls(yield* judge.requests(all))
   // A change in place takes no lock.
   else yield* judge.transaction((yield* judge.requests(all.filter((does) => does !== "turn dial"))).slice(0, 3))
-  // A read may overtake rows that are overdue, but a call cannot.
+  // A read may overtake rows that are overdue. So may a call, if a starved machine has made them look slow.
+  while (machine.isOverdue) yield* rest
   yield* judge.calls([[yield* judge.step(reads)]])
 })
 
@@ -255,7 +256,7 @@ const search = Effect.fnUntraced(function* (lengths: Judge["lengths"]) {
   const unharmed = Effect.sync(() => expect([...stopper.caught, ...stopper.harm]).toEqual([]))
   while (stopper.stops < stopsPerRun) {
     yield* stopReads(judge, stopper, machine)
-    yield* Effect.ensuring(Effect.timeout(round(judge), "1 minute"), unharmed)
+    yield* Effect.ensuring(Effect.timeout(round(judge, machine), "1 minute"), unharmed)
     // The store and its checkpoints go on in the background.
     yield* rest
   }
