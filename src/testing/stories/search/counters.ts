@@ -16,7 +16,8 @@ const upTo = (count: number): ReadonlyArray<number> => Array.from({ length: coun
 
 /** A number beyond any limit, and the usual limits, since a handler may look for exactly one of those. */
 const milestones: ReadonlyArray<number> = [
-  2 ** 45,
+  // A larger number would pass for a date.
+  2 ** 40,
   ...upTo(24).map((power) => 2 ** (power + 9)),
   ...[10, 100, 1000].flatMap((unit) => upTo(90).map((digits) => (digits + 10) * unit)),
   ...upTo(5).flatMap((power) => upTo(9).map((digit) => (digit + 1) * 10 ** (power + 5))),
