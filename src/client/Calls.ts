@@ -156,11 +156,7 @@ class Call implements Errand, Applicant {
     const { calls: { latestToken }, invocation, isInDoubt, place } = this
     if (latestToken !== undefined && latestToken.identity === this.token?.identity) this.token = latestToken
     const token = this.token ?? violated("a call is sent before it has a token")
-    const common = {
-      id,
-      ...addressOf(invocation, this.calls.with.shapes.firstPayloads),
-      headers: { ...token.headers, ...invocation.headers },
-    }
+    const common = { id, ...addressOf(invocation), headers: { ...token.headers, ...invocation.headers } }
     if (place === undefined) return { _tag: "Query", ...common, consistency: "linearizable" }
     const { number, session: { name, settled } } = place
     return { _tag: "Call", ...common, session: name, request: number, settled, isFirst: !isInDoubt }

@@ -19,13 +19,11 @@ export const nameOf = ({ procedure, service }: Invocation): string => `${service
 /** The part of a request that says what to run. */
 export const addressOf = (
   { payload, procedure, service }: Invocation,
-  payloads: number | undefined,
-): Pick<Query, "service" | "procedure" | "payload" | "wantsShape" | "payloads"> => ({
+): Pick<Query, "service" | "procedure" | "payload" | "wantsShape"> => ({
   service,
   procedure,
   payload,
   wantsShape: true,
-  ...payloads !== undefined && { payloads },
 })
 
 export const outcomeOf = (invocation: Invocation, result: Result): Outcome<unknown> => {

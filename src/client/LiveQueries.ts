@@ -58,7 +58,7 @@ export class Query implements Errand, Member {
     this.id = id
     this.stage = "asking"
     this.writes = this.all.writes
-    const address = addressOf(this.invocation, this.all.with.shapes.firstPayloads)
+    const address = addressOf(this.invocation)
     // Only a query with headers gets the token.
     const { headers = {} } = this.invocation
     return { _tag: "Query", id, ...address, headers, consistency: "linearizable", isLive: true, isPushed: true }
@@ -114,7 +114,6 @@ export class LiveQueries {
   /** How many calls have waited to be shown. */
   writes = 0
   readonly queries: Set<Query> = new Set()
-  readonly with: LiveParts
   private readonly feeds = new Map<Route, Feed<Query>>()
   private readonly waiters = new Set<Waiter>()
   /** Results that belong to no round. */
@@ -125,6 +124,7 @@ export class LiveQueries {
   private readonly denied = new Set<Query>()
   private isProceeding = false
   private hasNews = false
+  private readonly with: LiveParts
 
   constructor(parts: LiveParts) {
     this.with = parts

@@ -16,11 +16,6 @@ export class Shapes {
   /** The fingerprints of the payloads that nodes have taken. */
   private readonly payloads = new Set<number>()
 
-  /** The fingerprint that the page's code is taken to fit. */
-  get firstPayloads(): number | undefined {
-    return this.payloads.values().next().value
-  }
-
   /** Returns whether all answers fit. */
   learn(response: Answered | Invalid): boolean {
     if (response.payloads !== undefined) this.payloads.add(response.payloads)

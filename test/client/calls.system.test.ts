@@ -40,14 +40,14 @@ it(
 )
 
 it(
-  "leaves out the fields that a key or a payload does not declare, as the compiler allows them",
+  "fails with a field that the payload does not declare, since a newer page may mean it",
   inShop(function* () {
     const { synod } = yield* openPage()
-    const [row, paging] = [{ id: 1, text: "hi", isDone: true }, { limit: 5, colour: "red" }]
-    const shelf = synod.Shelf({ ...key, ...row })
-    yield* wait(shelf.Write({ ...row, notes: [row] }))
-    const { data } = yield* wait(synod.Shelf(key).Notes.pages(paging).ready())
-    expect(data?.rows).toEqual([{ id: 1, text: "hi" }])
+    const row = { id: 1, text: "hi", isDone: true }
+    const error = yield* wait(synod.Shelf(key).Write({ notes: [row] }).catch((error) => error))
+    expect(error).toMatchObject({ code: "BadPayload", message: expect.stringContaining("isDone") })
+    const { data } = yield* wait(synod.Shelf(key).Notes.pages({ limit: 5 }).ready())
+    expect(data?.rows).toEqual([])
   }),
 )
 

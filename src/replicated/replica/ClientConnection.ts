@@ -34,7 +34,7 @@ import { isOfOperator } from "../wire/rows.ts"
 import { isLive } from "../wire/watches.ts"
 import type { Identification, ViewRequests } from "./peers/cluster.ts"
 import { Congestion } from "./reads/Congestion.ts"
-import { Descriptions, payloadOf } from "./reads/Descriptions.ts"
+import { Descriptions } from "./reads/Descriptions.ts"
 import type { Core } from "./core.ts"
 import type { Refusal } from "./Engine.ts"
 import type { Guard, Guards } from "./admission/Guards.ts"
@@ -206,12 +206,9 @@ export class ClientConnection implements Connection {
     this.accept(request, this.client)
   }
 
-  private accept(sent: Invocation, requester: Requester, guard?: Guard): void {
+  private accept(request: Invocation, requester: Requester, guard?: Guard): void {
     const { hostClock, machine, timers } = this.with
-    const located = machine.find(sent.service, sent.procedure)
-    const request = sent.wantsShape === true && typeof located !== "string"
-      ? { ...sent, payload: payloadOf(sent, located.procedure, machine) }
-      : sent
+    const located = machine.find(request.service, request.procedure)
     const checks = typeof located === "string" ? undefined : payloadChecksOf(located.procedure, timers, hostClock)
     if (checks === undefined || !nestsAtMost(request.payload, maxDepth)) {
       return this.take(request, checkPayload(machine, request, located), requester, guard)

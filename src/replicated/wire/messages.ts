@@ -42,8 +42,6 @@ export const Call = Message.make("Call", {
   isFirst: added.flag,
   idempotencyKey: Schema.optional(Schema.String),
   wantsShape: added.flag,
-  /** The first fingerprint of payloads that the client has got (`shapes.ts`). */
-  payloads: Schema.optional(Schema.Int),
   ...Caller.fields,
 })
 export type Call = typeof Call.Type
@@ -61,8 +59,6 @@ export const Query = Message.make("Query", {
   isLive: added.flag,
   isPushed: added.flag,
   wantsShape: added.flag,
-  /** The first fingerprint of payloads that the client has got (`shapes.ts`). */
-  payloads: Schema.optional(Schema.Int),
   ...Caller.fields,
 })
 export type Query = typeof Query.Type

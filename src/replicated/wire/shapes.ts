@@ -6,9 +6,6 @@
  * A page may send a payload for the first time after a deploy. So the node also gives such a client one fingerprint of the types
  * of all payloads, with its first answer or refusal. If that has changed, a payload of the wrong type is the deploy's doing.
  *
- * TypeScript lets a payload have further fields, and a page has no Schema to leave them out with. So the node does that, unless the
- * request names another fingerprint than its own: then the page may mean a field that a deploy has removed.
- *
  * @module
  */
 

@@ -9,7 +9,7 @@ import { ofText } from "../../../model/hash.ts"
 import type { Procedure } from "../../machine/service/Procedure.ts"
 import { partsOf } from "../../machine/service/schemaParts.ts"
 import type { StateMachine } from "../../machine/StateMachine.ts"
-import type { Query, Response } from "../../wire/messages.ts"
+import type { Response } from "../../wire/messages.ts"
 import type { Shape } from "../../wire/shapes.ts"
 
 const missing: Shape = { kinds: ["undefined"] }
@@ -70,25 +70,6 @@ export const shapeOfSchema: (schema: Schema.Constraint) => Shape = memoize(({ as
   shapeOf(SchemaAST.toEncoded(ast))
 )
 
-const shapeOfPayload = memoize((ast: SchemaAST.AST) => shapeOf(SchemaAST.toEncoded(ast)))
-
-/** Leaves out the fields that a shape does not have. Records, and structs without fields, take any. */
-const trimmed = (value: Schema.Json, { fields = {}, items, kinds }: Shape): Schema.Json => {
-  if (typeof value !== "object" || value === null || kinds.includes("any")) return value
-  if (Array.isArray(value)) return items === undefined ? value : value.map((item) => trimmed(item, items))
-  if (Record.isEmptyRecord(fields)) {
-    return items === undefined
-      ? value
-      : Object.fromEntries(Object.entries(value).map(([name, one]) => [name, trimmed(one, items)]))
-  }
-  if (items !== undefined) return value
-  return Object.fromEntries(
-    Object.entries(value).flatMap(([name, one]) =>
-      Option.toArray(Option.map(Record.get(fields, name), (shape) => [name, trimmed(one, shape)]))
-    ),
-  )
-}
-
 /** What one part of a Schema adds to its type. */
 const outlineOf = (part: SchemaAST.AST): ReadonlyArray<unknown> => [
   part._tag,
@@ -107,16 +88,6 @@ const fingerprintOf: (services: StateMachine["services"]) => number = memoize((s
   )
   return ofText(JSON.stringify(outlines.toArray()))
 })
-
-/** The payload of a page's request, without the fields that its procedure does not know. */
-export const payloadOf = (
-  { payload, payloads }: Pick<Query, "payload" | "payloads">,
-  { payloadAst }: Procedure,
-  { services }: StateMachine,
-): Schema.Json =>
-  payloads === undefined || payloads === fingerprintOf(services)
-    ? trimmed(payload, shapeOfPayload(payloadAst))
-    : payload
 
 /** What one connection has asked about. */
 export class Descriptions {
