@@ -1,6 +1,6 @@
 /** Actors without a cluster. */
 import { expect, it } from "@effect/vitest"
-import { Context, Effect, Result, Schema, Stream } from "effect"
+import { Context, Effect, Logger, Result, Schema, Stream } from "effect"
 import { Rpc, RpcGroup, RpcMiddleware } from "effect/rpc"
 import { TestClock } from "effect/testing"
 import {
@@ -163,8 +163,15 @@ const careless = Actor.implement(Till, {
   handlers: { Pay: (_, till) => Effect.map(till.state, (state) => Object.assign(state, { count: 5 }).count) },
 })
 
-alone("a handler that changes its state in place dies, as it does in a test cluster", [careless], function* () {
-  expect(String(yield* Effect.exit((yield* Till.client)("a").Pay({ id: "x" })))).toContain("changed its state in place")
+it.effect("a handler that changes its state in place works as on a node, with a warning", () => {
+  const logged: Array<unknown> = []
+  return Effect.provide(
+    running([careless], function* () {
+      expect(yield* (yield* Till.client)("a").Pay({ id: "x" })).toBe(5)
+      expect(logged.join()).toMatch(/Till.Pay would die in a test cluster: .*changed its state in place/)
+    }),
+    Logger.layer([Logger.make(({ message }) => logged.push(message))]),
+  )
 })
 
 const Hall = Actor.make("Hall", { key: Schema.String, rpcs: RpcGroup.make(Rpc.make("Enter")) })

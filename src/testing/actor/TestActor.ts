@@ -81,11 +81,6 @@ const standIn = ({ name, rpcs }: ReplicatedService.AnyContract, mailbox: Mailbox
 
 const cureOfLack = (name: string): string => `add ${name} to the services of TestActor.layer`
 
-/** As in a test cluster, a handler dies if it changes its state in place. */
-const refuseChange = (_: string, why: Error): void => {
-  if (isChangeInPlace(why.cause)) throw why
-}
-
 const origin = "test"
 
 /** Work that is due this soon gets its moment without a search of the outbox. */
@@ -115,8 +110,12 @@ class Machine extends LeaderEvaluator {
     const onDefect = (where: string, defect: unknown) => {
       if (where.includes(".onDue")) failures.push(`${where} died: ${messageOf(defect)}`)
     }
+    const onCopy = (where: string, why: Error) => {
+      if (isChangeInPlace(why.cause)) run(Effect.logWarning(`${where} would die in a test cluster: ${why.message}`))
+      onDefect(where, why)
+    }
     const services = Array.from(all.values(), (one) => compile(one))
-    const empty = new StateMachine(services, onDefect, () => {}, refuseChange, () => {}, { origin, run })
+    const empty = new StateMachine(services, onDefect, () => {}, onCopy, () => {}, { origin, run })
     super(empty, new Map(), { overrunOf: () => undefined, isDeploying: () => false })
     this.mailboxes = mailboxes
     this.#failures = failures
