@@ -13,12 +13,11 @@ import { quiet } from "../../catalogue/witnesses/deployed.ts"
 import { neverMs, scripted, testify } from "../../catalogue/witnesses/Witness.ts"
 import { synod } from "../../cli/program.ts"
 
-/** Simulates days of one node with mishaps, which must pass, until they have reached these situations. */
-const reach = Effect.fnUntraced(function* (subject: Subject, situations: ReadonlyArray<string>) {
-  const alone = yield* withNodeCount(subject, 1)
+/** Simulates days with mishaps, which must pass, until they have reached these situations. */
+const search = Effect.fnUntraced(function* (subject: Subject, situations: ReadonlyArray<string>) {
   let missing = situations
   for (let seed = 0; seed < 200 && missing.length > 0; seed++) {
-    const plan = yield* Plan.plan(alone, seed, { durationMs: 30_000 })
+    const plan = yield* Plan.plan(subject, seed, { durationMs: 30_000 })
     if (!JSON.stringify(plan.setup.mix).includes(`"mishaps":0.`)) continue
     const { verdict } = yield* Day.live(plan)
     expect(verdict.violations, `seed ${seed}`).toEqual([])
@@ -27,14 +26,28 @@ const reach = Effect.fnUntraced(function* (subject: Subject, situations: Readonl
   expect(missing).toEqual([])
 })
 
+/** Does that with days of one node. */
+const reach = (subject: Subject, situations: ReadonlyArray<string>) =>
+  Effect.flatMap(withNodeCount(subject, 1), (alone) => search(alone, situations))
+
+const acrossVersions = "a transaction whose calls ran in different versions"
+
 it.effect("days of deploys pass, and reach their situations", () =>
   // With a machine of its own, the subject leaves out the drawn services, which have their own tests.
   reach(deploys({ machine: StateMachine }), [
     ...rolloutSituations,
     ...machineSituations,
     ...logFaultSituations,
-    ...depotSituations,
+    ...depotSituations.filter((situation) => situation !== acrossVersions),
   ]))
+
+// Hardly any drawn day has both, so a search among those would need a lucky seed.
+it.effect("days with many transactions and many deploys pass, and a transaction outlasts a deploy", () => {
+  const depot = { stock: { count: 12, padding: 0 }, deployEveryMs: 1500, maxLength: null, transactions: 0.6 }
+  const config = { ...quiet(1), ...depot, clients: 3, thinkMs: 100, mishaps: 0.03 }
+  const draw = Effect.sync(() => setupOfDeploys(config, multiPaxos, {}))
+  return search({ ...deploys({ machine: StateMachine }), draw }, [acrossVersions])
+})
 
 it.effect("days of any other service meet the mishaps of a log too", () => reach(keyValue(), logFaultSituations))
 
