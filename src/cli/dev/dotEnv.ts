@@ -19,8 +19,11 @@ const ofDeployment = ["SYNOD_CLUSTER", "SYNOD_JOIN", "SYNOD_PARTITION"]
 
 const tokens = ["SYNOD_TOKEN", "SYNOD_OPERATOR_TOKEN"]
 
+/** Deno throws for a variable that is not in UTF-8. The command reports that later. */
+const isSet = (name: string): boolean => Result.getOrElse(Result.try(() => process.env[name] !== undefined), () => true)
+
 /** The tokens that this process had before `.env` was read: from the shell, or from the runtime's `--env-file`. */
-export const givenTokens: ReadonlyArray<string> = tokens.filter((name) => process.env[name] !== undefined)
+export const givenTokens: ReadonlyArray<string> = tokens.filter(isSet)
 
 /** Leaves out the tokens that are not among those given. */
 export const withOnlyTokens = (given: ReadonlyArray<string>, variables: Variables): Variables =>
