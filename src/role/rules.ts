@@ -25,6 +25,8 @@ export type Written<Rules, State, F extends Fields, Own> = {
 /**
  * The option `rules` for a program in which the rules are a type parameter, so that nothing fits `Written`. It still names
  * that type, or the compiler would try it first for `() => ({ … })`, and those rules would never see the fields.
+ *
+ * @internal
  */
 export interface GenericRules<Rules, State, F extends Fields, Own> {
   readonly rules?: (original: Rules) => Partial<Rules> | Written<Rules, State, F, Own>
