@@ -18,6 +18,7 @@ const Mill = Actor.make("Mill", {
   key: Schema.String,
   rpcs: RpcGroup.make(
     Rpc.make("Grind", { payload, success: Schema.Int }),
+    Rpc.make("Polish", { payload }),
     Rpc.make("Spread", { payload }),
     Rpc.make("Pour", { payload: { length: Schema.Int }, success: Schema.String }),
     Rpc.make("Show", { payload: { length: Schema.Int }, success: Schema.String }).annotate(ReadOnly, true),
@@ -47,6 +48,7 @@ const server = Actor.implement(Mill, {
   tables: { sacks: Table.schema(Schema.Struct({ id: Schema.Int, flour: Schema.String }), { key: ({ id }) => id }) },
   handlers: {
     Grind: ({ ms }, mill) => Effect.andThen(spend(ms), mill.update((sacks) => sacks + 1)),
+    Polish: ({ ms }) => spend(ms),
     Spread: (each) => Effect.forEach(Array(50).keys(), (n) => Mill.send(`${n}`).Grind(each), { discard: true }),
     Pour: ({ length }) => Effect.succeed("x".repeat(length)),
     Show: ({ length }) => Effect.succeed("~".repeat(length)),
@@ -132,6 +134,19 @@ it.effect.each(
         (_, n) => at(actors === "one" ? "bad" : `bad ${n}`)[procedure]({ ms }),
       )
       expect(Math.max(...yield* waitsBeside(Effect.all(burst, { concurrency: count }), 15))).toBeLessThan(ms + 100)
+    }).pipe(onCluster),
+)
+
+it.effect.each([[1200, 40], [4800, 40], [3000, 400]])(
+  "beside messages of %i ms for many actors, which move the lead, a call of %i ms waits for one of them",
+  ([ms, ownMs]) =>
+    Effect.gen(function* () {
+      const at = yield* Mill.client
+      yield* at("sender").Spread({ ms })
+      const call = Effect.delay(Effect.timed(at("healthy").Polish({ ms: ownMs })), 200)
+      const waits = (yield* Effect.replicateEffect(call, 24)).map(([took]) => Duration.toMillis(took) - ownMs)
+      // Besides the run, there are first tries, and the time in which clients find the next leader.
+      expect(Math.max(...waits)).toBeLessThan(ms + 600)
     }).pipe(onCluster),
 )
 

@@ -11,6 +11,8 @@ import { togetherMs } from "./times.ts"
 export class SlowLanes {
   /** The end of the slow run before a request first asked for a turn. It asks again after a short try. */
   private readonly cameAfterMs = new WeakMap<Named, number>()
+  /** The groups that have had a turn since the latest long run. */
+  private readonly served = new Set<string>()
   private readonly costs: Costs
   private readonly shortTries: ShortTries
 
@@ -56,8 +58,32 @@ export class SlowLanes {
     return this.shortTries.isNeeded(runnable) ? shortTryMs : this.costs.of(runnable)
   }
 
+  /**
+   * Whether a run may pass a long one whose turn it is. Each group may do that once, with a much shorter run. Shares alone would let
+   * it wait for several long runs: those move the lead, and each leader knows only what the groups have used there.
+   */
+  mayPass(runnable: Runnable, long: Runnable): boolean {
+    return !this.served.has(this.groupOf(runnable)) && 2 * this.likelyMsOf(runnable) <= this.likelyMsOf(long)
+  }
+
+  noteTurn(runnable: Runnable): void {
+    this.served.add(this.groupOf(runnable))
+  }
+
+  noteLongRun(): void {
+    this.served.clear()
+  }
+
   /** A run has ended. If it comes again, as a live query does, it counts as new. */
   forget(runnable: Named): void {
     this.cameAfterMs.delete(runnable)
+  }
+
+  /** Until a run has ended for its actor, it may need as long as others of its procedure. */
+  private likelyMsOf(runnable: Runnable): number {
+    const { costs, shortTries } = this
+    const isKnown = costs.isKnownSlow(runnable) && costs.wasStoppedAfter(runnable) === 0
+    const ms = this.turnMsOf(runnable)
+    return isKnown || shortTries.isNeeded(runnable) ? ms : Math.max(ms, costs.neededMs(runnable))
   }
 }

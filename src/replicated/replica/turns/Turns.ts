@@ -292,6 +292,7 @@ export class Turns {
     this.shortTries.ran(runnable)
     if (ms < slowMs) return
     if (hasEnded) this.lanes.forget(runnable)
+    if (ms >= briefMs) this.lanes.noteLongRun()
     if (2 * ms >= this.longestRunMs) {
       this.longest = { ms: Math.max(ms, this.longestRunMs), untilMs: this.nowMs() + rememberedMs }
     }
@@ -415,7 +416,7 @@ export class Turns {
       const { runnable } = lane.first.item
       const waitMs = this.mustDefer(runnable) ? 0 : this.beginMs(runnable) - this.nowMs()
       if (waitMs < epsilonMs) {
-        this.offerTo(lane, -Infinity)
+        this.offerTo(this.lanePassing(runnable) ?? lane, -Infinity)
         continue
       }
       const pauseEndsMs = this.pauseEndMs(runnable)
@@ -426,12 +427,18 @@ export class Turns {
     if (tickets.isReady) this.offerAfter(restMs)
   }
 
+  /** The lane that goes first, if this run is long and about to begin. */
+  private lanePassing(runnable: Runnable): Lane<Ticket> | undefined {
+    if (this.mustDefer(runnable) || this.turnMsOf(runnable) < briefMs) return undefined
+    return this.tickets.heads().find(({ first }) => this.lanes.mayPass(first.item.runnable, runnable))
+  }
+
   /** Offers the turn to the first ticket of a lane, or sets that aside. */
   private offerTo(lane: Lane<Ticket>, pauseEndsMs: number): void {
     const ticket = lane.first.item
     const isDeferred = this.mustDefer(ticket.runnable)
     if (isDeferred) this.deferral?.tickets.push(ticket)
-    if (!isDeferred && ticket.offer()) this.beginTurn(pauseEndsMs)
+    if (!isDeferred && ticket.offer()) this.beginTurn(ticket, pauseEndsMs)
     // A suspended lane is not charged.
     else this.tickets.suspend(lane)
     this.tickets.shift(lane)
@@ -448,7 +455,8 @@ export class Turns {
     return nowMs + 2 * this.turnMsOf(runnable) <= untilMs && this.beginMs(runnable) - nowMs < epsilonMs
   }
 
-  private beginTurn(pauseEndsMs: number): void {
+  private beginTurn({ runnable }: Ticket, pauseEndsMs: number): void {
+    this.lanes.noteTurn(runnable)
     this.pauseEndsMs = pauseEndsMs
     this.turnEndsMs = this.nowMs() + turnMs
     this.hasDeferred = false
