@@ -1,5 +1,5 @@
 /** A client with short tokens at a replica, in virtual time. */
-import { expect } from "@effect/vitest"
+import { expect, it } from "@effect/vitest"
 import {
   cannotDecide,
   Live,
@@ -10,6 +10,7 @@ import {
   Transaction,
   validUntil,
 } from "@synod/synod"
+import { TestCluster } from "@synod/synod/testing"
 import { Clock, Context, DateTime, Effect, Fiber, Layer, Option, Schema, Stream } from "effect"
 import { Headers } from "effect/http"
 import { Rpc, RpcGroup, RpcMiddleware } from "effect/rpc"
@@ -128,6 +129,21 @@ world("a query and a watch end when their token expires, although nothing change
     expect([yield* Fiber.join(query), yield* Fiber.join(watch)]).toEqual([new SignedOut(), new SignedOut()])
     expect(Math.floor(((yield* Clock.currentTimeMillis) - startMs) / 1000)).toBe(60)
   }))
+
+it.effect("a query ends when the date jumps past the expiry of its token", () => {
+  const expiry = DateTime.makeUnsafe(86_400_000)
+  const auth = Layer.succeed(Auth, (request) =>
+    Effect.flatMap(
+      DateTime.isPast(expiry),
+      (isPast) =>
+        isPast ? Effect.fail(new SignedOut()) : validUntil(Effect.provideService(request, Caller, "ann"), expiry),
+    ))
+  return Effect.gen(function* () {
+    const query = yield* failureOf(Counter.live.Count())
+    yield* Effect.delay(TestCluster.skip("2 days"), "3 seconds")
+    expect(yield* Effect.timeout(Fiber.join(query), "1 second")).toEqual(new SignedOut())
+  }).pipe(Effect.provide(TestCluster.layer({ services: [Counter.provide(auth)] })))
+})
 
 world(
   "a query waits while no token can be had, and goes on without an error or a repeat",

@@ -8,6 +8,7 @@
  * @module
  */
 import { Array as Arr, Clock, Effect, Latch, Order, Random } from "effect"
+import { lookEveryMs } from "../../internal/time/DateTimers.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { maxKeyLength } from "../limits.ts"
 import type { Feed, Feeds } from "./Feed.ts"
@@ -190,10 +191,14 @@ export class Claimer {
     return (demand.pausedUntilMs ?? Infinity) + overdueMs - this.clock.currentTimeMillisUnsafe()
   }
 
+  /** The wall clock may be set past the end of a pause at any time. */
+  private untilLookMs(line: Line): number {
+    if (line.check !== undefined) return line.check.atMs - monotonicMs(this.clock)
+    return line.feed.demand.pausedUntilMs === null ? Infinity : Math.min(this.untilOverdueMs(line), lookEveryMs)
+  }
+
   private awaitNews(): Effect.Effect<unknown> {
-    const waitsMs = this.lines.map((line) =>
-      line.check === undefined ? this.untilOverdueMs(line) : line.check.atMs - monotonicMs(this.clock)
-    )
+    const waitsMs = this.lines.map((line) => this.untilLookMs(line))
     // Nothing announces that a report has become slow, that the next trial may begin, or that the intake has risen.
     const mustPoll = this.runner.intake.room <= 0 ||
       this.lines.some(({ feed, reporting }) => reporting.size > 0 || feed.demand.suspectMs !== null)

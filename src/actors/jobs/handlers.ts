@@ -56,7 +56,7 @@ export function* onDue(type: Type, system: System, job: Outbox.Job, call: Call):
 }
 
 /**
- * A pause ends at a date. Its entry is due by the service's time, which is late after all nodes were down. This only makes such
+ * A pause ends at a date. Its entry is due by the service's time, which is late after an outage or a jump of the date. This only makes such
  * entries due, so the check of each payload is a run of its own.
  */
 const endPauses = (before: Outbox, job: string, call: Call, { dateMs, nowMs }: Now): Outbox => {

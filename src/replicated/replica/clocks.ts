@@ -5,6 +5,7 @@
  * @module
  */
 import { type Clock, Effect, FiberHandle, Predicate, type Scope } from "effect"
+import { lookEveryMs } from "../../internal/time/DateTimers.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import type { Timers } from "../../internal/time/Timers.ts"
 import type { NodeId } from "../../model/NodeId.ts"
@@ -97,9 +98,6 @@ const [partOfTimeRun, minOfTimeRunMs] = [1 / 2, 100]
 
 /** The most time that may be missing. An idle cluster with a lease of several days writes no more often than this. */
 const maxMissingMs = 60_000
-
-/** How often the leader looks at its wall clock while a row waits for a date. No timer notices when that clock is set. */
-const lookEveryMs = 1000
 
 /** A timer for the next tick. */
 export class Ticker {

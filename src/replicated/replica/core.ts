@@ -18,6 +18,7 @@ import {
   Stream,
 } from "effect"
 import { knobs } from "../../internal/knobs.ts"
+import { DateTimers } from "../../internal/time/DateTimers.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { needsRestIn, restsOf } from "../../internal/time/rest.ts"
 import { isStopNear, isUnderLimit, safely } from "../../internal/time/timeLimit.ts"
@@ -75,6 +76,7 @@ export interface Core {
   readonly hostClock: Clock.Clock
   readonly timers: Timers
   readonly after: Timers["after"]
+  readonly dateTimers: DateTimers
   /** A monotonic clock. */
   readonly nowMs: () => number
   /** Draws any safe integer. */
@@ -195,6 +197,7 @@ export const makeCore: (
       hostClock,
       timers,
       after: timers.after,
+      dateTimers: new DateTimers(timers.after, () => hostClock.currentTimeMillisUnsafe()),
       nowMs,
       seed,
       draw,

@@ -1,10 +1,10 @@
-/** Pauses that end together hold up nobody else. */
+/** Pauses end by the date, and those that end together hold up nobody else. */
 import { expect } from "@effect/vitest"
 import { Duration, Effect, Schedule, Schema } from "effect"
 import { Job } from "@synod/synod"
 import { busyFor, TestCluster } from "@synod/synod/testing"
 import { entries, hall, inCluster, run, textsOf } from "../fixture.ts"
-import { reporting } from "./fixture.ts"
+import { probe, reporting } from "./fixture.ts"
 
 const Costly = Schema.String.check(Schema.makeFilter((text) => (busyFor(text === "costly" ? 40 : 0), true)))
 const paused = Job.make("Mail", {
@@ -22,3 +22,12 @@ inCluster("a claim checks no payload, even if many pauses have ended during an o
   const attempts = (yield* Effect.delay(entries, "40 seconds")).map(({ progress }) => progress?.attempts)
   expect(attempts).toEqual(Array(140).fill(2))
 }, { services: reporting(paused), timeLimits: true })
+
+const hourly = probe((_, attempt) => attempt === 1 ? Effect.fail("down") : Effect.void, {
+  retry: Schedule.spaced("1 hour"),
+})
+inCluster("a pause ends when the date jumps past it", function* () {
+  yield* Effect.andThen(hourly.enqueue(["mail"]), Effect.sleep("3 seconds"))
+  yield* TestCluster.skip("30 days")
+  expect(yield* textsOf("ann")).toEqual(["mail: done"])
+}, { services: reporting(hourly.job) })

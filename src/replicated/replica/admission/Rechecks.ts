@@ -12,7 +12,7 @@ const minDelayMs = 100
 /** Checks are spread over this time, since all queries of a connection share one token. */
 const spreadMs = 400
 
-export type RecheckParts = Pick<Core, "after" | "draw" | "hostClock">
+export type RecheckParts = Pick<Core, "after" | "dateTimers" | "draw" | "hostClock">
 
 /** Runs the middleware. If that admits the same caller, it reports until when. Returns a function that gives up. */
 export type Check = (onAdmitted: (validUntilMs: number) => void) => () => void
@@ -34,8 +34,8 @@ export class Rechecks {
     if (this.state === "over" || this.state === "renewed") return
     const isRenewed = this.state === "renewed while checking"
     this.state = isRenewed ? "renewed" : "valid"
-    if (isRenewed) this.checkIn(0)
-    else if (validUntilMs < Infinity) this.checkIn(validUntilMs - this.with.hostClock.currentTimeMillisUnsafe())
+    if (isRenewed) this.checkIn(minDelayMs)
+    else if (validUntilMs < Infinity) this.checkAt(validUntilMs)
   }
 
   /** Notes a new token, which may stand for another caller. */
@@ -43,7 +43,7 @@ export class Rechecks {
     if (this.state === "checking") this.state = "renewed while checking"
     if (this.state !== "valid") return
     this.state = "renewed"
-    this.checkIn(0)
+    this.checkIn(minDelayMs)
   }
 
   end(): void {
@@ -51,10 +51,17 @@ export class Rechecks {
     this.cancel()
   }
 
+  private checkAt(dateMs: number): void {
+    const { dateTimers, hostClock } = this.with
+    if (dateMs - hostClock.currentTimeMillisUnsafe() <= minDelayMs) return this.checkIn(minDelayMs)
+    this.cancel()
+    this.cancel = dateTimers.at(dateMs, () => this.checkIn(0))
+  }
+
   private checkIn(delayMs: number): void {
     const { after, draw } = this.with
     this.cancel()
-    this.cancel = after(Math.max(delayMs, minDelayMs) + draw() * spreadMs, () => {
+    this.cancel = after(delayMs + draw() * spreadMs, () => {
       this.state = "checking"
       const giveUp = this.check((validUntilMs) => this.admitted(validUntilMs))
       if (this.state === "checking") this.cancel = giveUp
