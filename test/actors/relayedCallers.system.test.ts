@@ -60,3 +60,15 @@ it.effect("a handler is stuck if it reads a field that its own type requires, an
     const { rows } = yield* Effect.delay(_messages({ limit: 10, onlyFaulty: true }), 100)
     expect(rows.map(({ fault }) => fault?.error)).toEqual([expect.stringContaining("it has read Caller.tenant")])
   }).pipe(Effect.provide(TestCluster.layer({ services: [narrow, book] }))))
+
+const Bulky = Actor.make("Bulky", { rpcs: RpcGroup.make(Rpc.make("Go")).middleware(Auth) })
+const bulky = Actor.implement(Bulky, {
+  provided: { Caller: Schema.Struct({ name: Schema.String }) },
+  handlers: { Go: () => Effect.void },
+}).provide(Layer.succeed(Auth, (call) => Effect.provideService(call, Caller, { name: "x".repeat(2_000_000) })))
+
+it.effect("a caller that is too large is refused by that name", () =>
+  Effect.gen(function* () {
+    const { message } = yield* Effect.flip((yield* Bulky.client)().Go())
+    expect(message).toMatch(/the caller .* is about 20000\d\d characters of JSON.* let middleware provide less/)
+  }).pipe(Effect.provide(TestCluster.layer({ services: [bulky] }))))

@@ -428,7 +428,7 @@ const entryOf = (
   const { hooks, machine, maxPayloadLength } = parts
   const problem = problemWithIndexes(call, accepted, hooks)
   if (problem !== undefined) return badRequest(id, problem)
-  if (length > maxPayloadLength) return tooLong(id, length, maxPayloadLength)
+  if (length > maxPayloadLength) return tooLong(id, length, provided, maxPayloadLength)
   const keys = chosenKeysOf(call, accepted)
   if (typeof keys === "string") return badRequest(id, keys)
   if (keys !== undefined && transaction !== undefined) return badRequest(id, hasKeys)
@@ -447,8 +447,20 @@ const entryOf = (
   return call.isLocal === true && machine.isStored ? { ...entry, isLocal: true } : entry
 }
 
-const tooLong = (id: number, length: number, maxLength: number): messages.Invalid => {
-  const problem = `the payload is about ${length} characters of JSON; at most ${maxLength} are allowed, so split it`
+/** The payload and the caller share one limit. The refusal blames the longer one. */
+const tooLong = (
+  id: number,
+  length: number,
+  provided: Provided.Values | undefined,
+  maxLength: number,
+): messages.Invalid => {
+  const ofCaller = provided === undefined ? 0 : JsonLength.of(provided)
+  const ofPayload = length - ofCaller
+  const problem = ofCaller > ofPayload
+    ? `the caller that middleware has provided is about ${ofCaller} characters of JSON; at most ${maxLength} are allowed ` +
+      `together with the payload of ${ofPayload}, so let middleware provide less`
+    : `the payload${ofPayload > maxLength ? "" : " with its caller"} is about ${length} characters of JSON; ` +
+      `at most ${maxLength} are allowed, so split it`
   return messages.Invalid({ id, problem, code: "BadPayload" })
 }
 
