@@ -304,9 +304,8 @@ export class Turn implements Running {
   }
 
   private setTimer(name: string, message: Message, timing: unknown): Effect.Effect<void> {
-    if (typeof name !== "string" && !isReplayed(this.info)) {
-      return Effect.die(new TypeError(`the name of a timer is ${Formatter.format(name)}; use a string`))
-    }
+    const fault = this.faultOfTimerName(name)
+    if (fault !== undefined) return Effect.die(fault)
     return Effect.zipWith(this.draftOf(message), this.date, (draft, todayMs) => {
       this.checkWrite()
       this.create()
@@ -320,7 +319,14 @@ export class Turn implements Running {
     })
   }
 
+  private faultOfTimerName(name: unknown): TypeError | undefined {
+    if (typeof name === "string" || isReplayed(this.info)) return undefined
+    return new TypeError(`the name of a timer is ${Formatter.format(name)}; use a string`)
+  }
+
   private cancel(name: string): void {
+    const fault = this.faultOfTimerName(name)
+    if (fault !== undefined) throw fault
     this.checkWrite()
     this.setOutbox(Table.remove(this.outbox, [this.address.text, "timer", name, 0]))
   }

@@ -159,6 +159,17 @@ it.effect("A declared error that is thrown is a defect that names the cure", () 
   )
 })
 
+it.effect("self.cancel refuses a name that is no string", () => {
+  const numbering = Actor.implement(Other, {
+    handlers: { Ping: (_, self) => self.cancel(JSON.parse("1")), Refuse: () => new No() },
+  })
+  return Effect.flatMap(Other.client, (other) => other("a").Ping()).pipe(
+    Effect.catchDefect(Effect.succeed),
+    Effect.map((defect) => expect(`${defect}`).toContain("the name of a timer is 1; use a string")),
+    Effect.provide(TestActor.layer({ services: [numbering] })),
+  )
+})
+
 class Caller extends Context.Service<Caller, string>()("Caller") {}
 class Auth extends RpcMiddleware.Service<Auth, { provides: Caller }>()("Auth") {}
 
