@@ -61,7 +61,7 @@ function* run(type: Type, state: State, { _tag, entry }: Handled, now: Now, call
   if (exit._tag === "Success") return next
   const error = JSON.stringify(exit.error)
   const outbox = isTimer
-    ? Timers.park(next.system.outbox, entry, error, now)
+    ? Timers.park(next.system, entry, error, now)
     : Outbox.park(next.system.outbox, Holds.afterFailure(entry), error, now.nowMs)
   if (outbox === undefined) return yield* backOff(state, entry, error, now)
   yield* Faults.warn(entry, `has failed with ${error}`)

@@ -7,11 +7,13 @@ import { Result } from "effect"
 import { ofText } from "../model/hash.ts"
 import * as Table from "../model/Table.ts"
 import { abridged } from "./abridged.ts"
+import { oldUntilMs } from "./deletion/Deletions.ts"
 import { regularMsOf } from "./grid.ts"
 import type { Now } from "./Now.ts"
 import * as Outbox from "./Outbox.ts"
 import { lackOfRoom } from "./replayedRoom.ts"
 import { Room } from "./Room.ts"
+import type { System } from "./Type.ts"
 
 type Outbox = Outbox.Outbox
 
@@ -28,18 +30,30 @@ export const fired = (outbox: Outbox, due: Outbox.Timer, { dateMs }: Now): Outbo
 const isRepeatOf = ({ everyMs, payload, procedure }: Outbox.Timer, earlier: Outbox.Entry): boolean =>
   everyMs !== undefined && earlier.wasTimer === true && earlier.procedure === procedure && earlier.payload === payload
 
-/** Keeps a timer's failure for an operator; `undefined` if there is no room. One entry counts all failures of a repeating one. */
-export const park = (outbox: Outbox, timer: Outbox.Timer, error: string, now: Now): Outbox | undefined => {
+/**
+ * Keeps a timer's failure for an operator; `undefined` if there is no room. One entry counts all failures of a repeating one.
+ *
+ * A deletion that is under way tells old failures by their time. So a new one shares no entry with those, and joins its lane later.
+ */
+export const park = (
+  { deletions, outbox }: System,
+  timer: Outbox.Timer,
+  error: string,
+  now: Now,
+): Outbox | undefined => {
   if (now.isReplayed) {
     const lack = lackOfRoom(outbox, { ...timer, kind: "failed", hops: 1 })
     return lack === undefined ? Outbox.park(outbox, timer, error, now.nowMs) : undefined
   }
   const failed = { ...Outbox.failed(timer, error), wasTimer: true } as const
   const earlier = Outbox.lastOf(outbox, failed)
-  if (earlier !== undefined && isRepeatOf(timer, earlier)) return Table.set(outbox, Outbox.withFault(earlier, error))
+  const oldMs = oldUntilMs(deletions, timer.actor)
+  if (earlier !== undefined && Outbox.joinedMsOf(earlier) > oldMs && isRepeatOf(timer, earlier)) {
+    return Table.set(outbox, Outbox.withFault(earlier, error))
+  }
   // Nobody knows when an operator will come, so it must leave room for today's work.
   const kept = new Room(1).charge(failed, { type: timer.service, outbox, isLater: true })
-  return Result.isSuccess(kept) ? Outbox.append(outbox, kept.success, now.nowMs) : undefined
+  return Result.isSuccess(kept) ? Outbox.append(outbox, kept.success, Math.max(now.nowMs, oldMs + 1)) : undefined
 }
 
 /** What all dates of a timer have in common. With a fractional period, rounding would change that. */

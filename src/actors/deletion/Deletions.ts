@@ -74,6 +74,10 @@ export const rowOf = (mark: Table.Key): { readonly table: string; readonly key: 
 export const withMark = (deletions: Deletions, mark: Table.Key, isSet: boolean): Deletions =>
   isSet ? Table.set(deletions, { mark, dueMs: null }) : Table.remove(deletions, mark)
 
+/** Up to this time of the service, the failures of an actor's timers go with its deletion. */
+export const oldUntilMs = (deletions: Deletions, actor: string): number =>
+  pending(deletions, actor)?.sinceMs ?? -Infinity
+
 /** Whether a timer was set before its actor was deleted. */
 export const isOldTimer = (deletions: Deletions, actor: string, name: string): boolean => {
   const deletion = pending(deletions, actor)
