@@ -7,7 +7,7 @@ import { Schema } from "effect"
 import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Table from "../model/Table.ts"
-import { NeedsToken, ReadOnly } from "../replicated/machine/service/annotations.ts"
+import { Bounded, NeedsToken, ReadOnly } from "../replicated/machine/service/annotations.ts"
 import * as ReplicatedService from "../replicated/ReplicatedService.ts"
 import { reserved } from "./contract.ts"
 import { List } from "./list.ts"
@@ -18,9 +18,10 @@ export const Procedures = RpcGroup.make(
   Rpc.make("_messages", {
     payload: { ...Table.Paging.fields, onlyFaulty: Schema.Boolean },
     success: Table.Page(Entry),
-  }).annotate(ReadOnly, true),
+  }).annotate(ReadOnly, true).annotate(Bounded, true),
   // Both answer false if there is no such entry. `_retry` does so too if the entry only waits for its turn.
   // A stopped entry gets its whole time limit. `asNew` gives it only the time of a new one, since many limits would add up.
+  // It checks the payload, and one command may retry thousands of entries. So an endless check must not get its limit each time.
   Rpc.make("_retry", {
     payload: { entry: EntryKey, asNew: Schema.optionalKey(Schema.Boolean) },
     success: Schema.Boolean,
@@ -29,13 +30,14 @@ export const Procedures = RpcGroup.make(
   Rpc.make("_discard", {
     payload: { entry: EntryKey, timer: Schema.optionalKey(Schema.Int) },
     success: Schema.Boolean,
-  }),
+  }).annotate(Bounded, true),
   // These two concern the messages and jobs of one actor, whose key is JSON. A purge deletes some of them.
-  Rpc.make("_backlog", { payload: { actor: Schema.String }, success: Schema.Natural }).annotate(ReadOnly, true),
+  Rpc.make("_backlog", { payload: { actor: Schema.String }, success: Schema.Natural }).annotate(ReadOnly, true)
+    .annotate(Bounded, true),
   Rpc.make("_purge", {
     payload: { actor: Schema.String },
     success: Schema.Struct({ purged: Schema.Natural, hasMore: Schema.Boolean }),
-  }),
+  }).annotate(Bounded, true),
 ).annotateRpcs(NeedsToken, true)
 
 export type Procedures = RpcGroup.Rpcs<typeof Procedures>

@@ -58,7 +58,10 @@ export const maxDepth = 16
 /** The most rows of a deleted actor that one step removes. */
 export const purgeRows = 64
 
-/** The most entries that one step of an operator's purge deletes. A slice of messages must add fewer. */
+/** The length that a deletion assumes for each entry of a collection within a row. */
+export const innerRowLength = 64
+
+/** The most entries that one step of an operator's purge deletes. */
 export const purgeEntries = 512
 
 /** The longest error that is kept with a message, in UTF-16 units. */

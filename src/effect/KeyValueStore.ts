@@ -8,9 +8,8 @@ import { Base64 } from "effect/encoding"
 import { KeyValueStore } from "effect/persistence"
 import { messageOf } from "../internal/messageOf.ts"
 import type { ReplicatedClient } from "../replicated/mod.ts"
-import { maxRowsPerCall } from "../services/limits.ts"
 import { digestOf, type Value, Values } from "../services/stores/keyValue.ts"
-import { orOlder } from "./calls.ts"
+import { asPurged, orOlder, whileMore } from "./calls.ts"
 
 const valueOf = (given: string | Uint8Array): Value =>
   typeof given === "string" ? { text: given, isBase64: false } : { text: Base64.encode(given), isBase64: true }
@@ -49,8 +48,10 @@ const make = Effect.map(Values.client, (values) => {
     }
   })
 
-  const clear = (prefix: string) =>
-    Effect.asVoid(Effect.repeat(values.Sweep({ prefix }), { while: (swept) => swept === maxRowsPerCall }))
+  const clear = (prefix: string) => {
+    const portion = orOlder(values.Purge({ prefix }), () => Effect.map(values.Sweep({ prefix }), asPurged))
+    return Effect.asVoid(Effect.repeat(portion, whileMore))
+  }
 
   return KeyValueStore.make({
     get: (key) => get(key, textOf).pipe(failingAs("get", { key })),

@@ -8,6 +8,7 @@ import { monotonicMs } from "../internal/time/monotonicMs.ts"
 import { hasCode } from "../replicated/client/errors.ts"
 import { ReplicatedClient } from "../replicated/client/ReplicatedClient.ts"
 import { maxRowsPerCall } from "../services/limits.ts"
+import type { Purged } from "../services/stores/admin.ts"
 
 /** Whether a call was refused because some node runs an older version of Synod. */
 const isTooNew = (error: unknown): boolean => hasCode(error, "NoProcedure")
@@ -20,6 +21,12 @@ export const orOlder = <A, E, E2>(
   call: Effect.Effect<A, E>,
   older: () => Effect.Effect<A, E2>,
 ): Effect.Effect<A, E | E2> => Effect.catchIf(call, isTooNew, older)
+
+/** The answer of an older procedure, which says only how many rows it has deleted. */
+export const asPurged = (purged: number): Purged => ({ purged, hasMore: purged === maxRowsPerCall })
+
+/** Repeats a call until it has done its last portion. */
+export const whileMore = { while: ({ hasMore }: { readonly hasMore: boolean }): boolean => hasMore }
 
 /** Whether an error may go away when the group is back, or when all its nodes are upgraded. */
 const isOutage = (error: unknown): boolean =>

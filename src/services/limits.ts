@@ -164,7 +164,10 @@ export const maxSetbacks = 10
 export const maxSetbacksWhenInterrupted = 3
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Limits that apply before the log, or only to reads.
+// Limits that apply before the log, only to reads, or only where the log holds results.
+
+/** The length after which a step of a list, a purge or a deletion takes no further rows. */
+export const maxPortionLength = 2 ** 21
 
 /** The most queues or workflows that one answer counts. Each takes a few searches per state. */
 export const maxCountedNames = 200

@@ -92,6 +92,19 @@ it.effect.each([1, 2, 3, 4])(
     }).pipe(Random.withSeed(seed)),
 )
 
+it("a deletion removes large rows a few at a time", () => {
+  const leader = new Leader()
+  leader.run((room) => fill(room, 8, "x".repeat(800_000)))
+  leader.purge(0)
+  const left = () => Table.size(leader.state.lines!)
+  leader.run((room) => room.delete)
+  expect([left(), leader.run((room) => room.lines.count())]).toEqual([5, 0])
+  leader.purge(1)
+  expect(left()).toBe(2)
+  leader.purge(1)
+  expect([left(), Table.size(leader.state.system.deletions)]).toEqual([0, 0])
+})
+
 const midway = () => {
   const leader = new Leader()
   leader.run((room) => Effect.andThen(fill(room, 200), room.delete))
@@ -178,6 +191,21 @@ inCluster("a failed timer goes with its large actor, although a new timer takes 
   yield* run((room) => Effect.andThen(room.delete, bill(room, 3000)))
   expect(yield* Effect.delay(F.entries, 2000)).toMatchObject([{ kind: "timer", lane: "bill" }])
   expect(yield* Effect.delay(F.entries, 2000)).toMatchObject([{ kind: "failed", lane: "bill" }])
+})
+
+inCluster("a timer that is set again after a deletion, and fails as before, gets an entry that stays", function* () {
+  const refuse = script(() => new Refused())
+  const daily = (room: F.Room) => room.timer("daily", { at: 0, every: "1 day" }).Run(refuse)
+  const idle = script(() => Effect.void)
+  yield* run(function* (room) {
+    for (let n = 0; n < 3000; n++) yield* room.timer(`${n}`, { after: "1 day" }).Run(idle)
+  })
+  yield* Effect.andThen(run(daily), Effect.sleep(100))
+  yield* run((room) => Effect.andThen(room.delete, daily(room)))
+  expect(yield* Effect.delay(F.entries, 5000)).toMatchObject([
+    { kind: "failed", lane: "daily", fault: { attempts: 1 } },
+    { kind: "timer", lane: "daily" },
+  ])
 })
 
 const Shelf = Actor.make("Shelf", {

@@ -5,12 +5,14 @@
  *
  * @module
  */
-import { Iterable, Option } from "effect"
+import { Option } from "effect"
 import type { ActorKey } from "../../model/ActorKey.ts"
 import * as Table from "../../model/Table.ts"
 import { open } from "../../model/table/opening.ts"
+import { Rows, type Stored } from "../../model/table/Rows.ts"
 import type { Call } from "../../replicated/ReplicatedService.ts"
-import { purgeRows } from "../limits.ts"
+import { Portion } from "../../services/stores/Portion.ts"
+import { innerRowLength, purgeRows } from "../limits.ts"
 import { type Entry, joinedMsOf, type Outbox } from "../Outbox.ts"
 import { isReplayed } from "../replayed.ts"
 import { type State, tableIn, type Type, withSystem, withTable } from "../Type.ts"
@@ -19,12 +21,20 @@ import { checkLayout } from "./guards.ts"
 
 type Deletion = Deletions.Deletion
 
-/** One step. It looks at so many rows, in all places together. */
+/** About how long the JSON of a stored value is. An inner collection counts by its number of rows. */
+const lengthOf = (stored: Stored | undefined): number => {
+  if (stored instanceof Rows) return stored.size * innerRowLength
+  if (typeof stored !== "object" || stored === null) return typeof stored === "string" ? stored.length : 8
+  return Object.values<Stored>(stored).reduce((sum: number, part) => sum + lengthOf(part), 0)
+}
+
+/** One step. It looks at one portion of rows, in all places together. */
 class Step {
-  left: number = purgeRows
+  readonly portion: Portion
   readonly after: Map<string, Table.Key | null>
 
-  constructor({ after = {} }: Pick<Deletion, "after">) {
+  constructor({ after = {} }: Pick<Deletion, "after">, call: Call) {
+    this.portion = new Portion(purgeRows, call)
     this.after = new Map(Object.entries(after))
   }
 
@@ -36,13 +46,13 @@ class Step {
     isOld: (key: K) => boolean,
   ): Table.Table<Row, K, I> {
     const last = this.after.get(place)
-    if (last === null || this.left === 0) return table
-    const next = open(table).keysWithin({ prefix, after: last === undefined ? undefined : [last, last] })
+    if (last === null || this.portion.isFull) return table
+    const next = open(table).scan({ prefix, after: last === undefined ? undefined : [last, last] })
+    const rows = this.portion.take(next, ([, row]) => lengthOf(row?.data))
     // They are keys of this table.
-    const keys = Array.from(Iterable.take(next, this.left)) as Array<K>
-    this.left -= keys.length
+    const keys = rows.map(([[, key]]) => key as K)
     const end = keys.at(-1)
-    this.after.set(place, end === undefined || this.left > 0 ? null : end)
+    this.after.set(place, end === undefined || !this.portion.isFull ? null : end)
     return Table.removeMany(table, keys.filter(isOld))
   }
 }
@@ -90,11 +100,11 @@ export const purge = (type: Type, before: State, deletion: Deletion, nowMs: numb
     checkTables(call)
     checkLayout(type, before, deletion)
   }
-  const step = new Step(deletion.layout === layout ? deletion : {})
+  const step = new Step(deletion.layout === layout ? deletion : {}, call)
   const state = isCleared ? before : withoutOld(type, before, deletion, step, call)
-  const cleared = step.left > 0 && { isCleared: true } as const
+  const cleared = !step.portion.isFull && { isCleared: true } as const
   const deletions = step.clear("system.marks", state.system.deletions, [actor], () => true)
-  if (step.left > 0) return withSystem(state, { deletions: Table.remove(deletions, actor) })
+  if (!step.portion.isFull) return withSystem(state, { deletions: Table.remove(deletions, actor) })
   // The next step is due at once, but a due row must change its time.
   const dueMs = Deletions.find(deletions, actor)?.dueMs === nowMs ? nowMs - 1 : nowMs
   const after = Object.fromEntries(step.after)

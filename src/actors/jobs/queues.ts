@@ -8,6 +8,7 @@ import { violated } from "../../internal/invariant.ts"
 import * as Table from "../../model/Table.ts"
 import type { Call, Gauge, Gauges, Handlers } from "../../replicated/ReplicatedService.ts"
 import { count, type Counter, latestMsOf } from "../../services/stores/admin.ts"
+import { Portion } from "../../services/stores/Portion.ts"
 import * as Admin from "../../services/stores/queue/admin.ts"
 import { type Procedures, queueOf } from "../../services/stores/queue/ofActors.ts"
 import {
@@ -18,6 +19,7 @@ import {
   type Tally,
   WrongJobState,
 } from "../../services/stores/queue/operators.ts"
+import { lengthOf } from "../abridged.ts"
 import { retry } from "../delivery.ts"
 import { type Now, nowOf } from "../Now.ts"
 import * as Outbox from "../Outbox.ts"
@@ -116,10 +118,10 @@ export const handlersOf = (type: Type): Handlers<Procedures, State, never> => ({
   },
   *_queueList(state, { limit = 100, ...selection }, call) {
     const now = yield* nowOf(call)
-    const found = select(type, state, selection, call).take(limit + 1).toArray()
-    const last = found.length > limit ? found[limit - 1] : undefined
+    const [found, hasMore] = new Portion(limit, call).page(select(type, state, selection, call), lengthOf)
+    const last = hasMore ? found.at(-1) : undefined
     const next = last ? [placeOf(last.procedure, progressOf(last)), Outbox.keyOf(last)] as const : null
-    return [state, { jobs: found.slice(0, limit).map((entry) => jobOf(type, entry, now)), next }]
+    return [state, { jobs: found.map((entry) => jobOf(type, entry, now)), next }]
   },
   *_queueShow(state, named, call) {
     const entry = yield* find(type, state, named, call)
@@ -149,9 +151,10 @@ export const handlersOf = (type: Type): Handlers<Procedures, State, never> => ({
     const oldMs = latestMsOf(olderThanMs, now.dateMs)
     const latestMs = mayBeNew ? Math.min(beforeMs - 1, oldMs ?? Infinity) : oldMs
     const selected = select(type, state, { ...filter, latestMs }, call)
-    const entries = selected.filter((entry) => !isDiscarded(entry)).take(maxJobsPerCall).toArray()
+    const portion = new Portion(maxJobsPerCall, call)
+    const entries = portion.take(selected.filter((entry) => !isDiscarded(entry)), lengthOf)
     const outbox = entries.reduce((outbox, entry) => discard(type, outbox, entry, now), state.system.outbox)
-    const hasMore = entries.length === maxJobsPerCall
+    const hasMore = portion.isFull
     return [withSystem(state, { outbox }), { purged: entries.length, hasMore, beforeMs: beforeMs ?? now.dateMs }]
   },
 })

@@ -7,12 +7,11 @@ import { Context, Data, Effect, Layer, Option } from "effect"
 import { ClusterError, type Envelope, MessageStorage, Reply, ShardId, Snowflake } from "effect/cluster"
 import type { ReplicatedClient } from "../../replicated/mod.ts"
 import { maxRowsPerCall } from "../../services/limits.ts"
-import type { Purged } from "../../services/stores/admin.ts"
 import * as Mail from "../../services/stores/cluster/Mail.ts"
 import type { Delivery } from "../../services/stores/cluster/procedures.ts"
 import { Shards } from "../../services/stores/cluster/service.ts"
 import { wholeMs } from "../../services/stores/rows.ts"
-import { orOlder } from "../calls.ts"
+import { asPurged, orOlder, whileMore } from "../calls.ts"
 import { ThisProcess } from "./FencingTokens.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -58,9 +57,6 @@ const forAll = <Row, E>(
 /** Older nodes do not tell the order. Theirs holds, because sorting is stable. */
 const unnumbered = (rows: ReadonlyArray<Omit<Delivery, "order">>) => rows.map((row) => ({ ...row, order: 0 }))
 const byOrder = (a: Delivery, b: Delivery): number => a.order - b.order
-
-const asPurged = (purged: number): Purged => ({ purged, hasMore: purged === maxRowsPerCall })
-const whileMore = { while: ({ hasMore }: { readonly hasMore: boolean }) => hasMore }
 
 const writerOf = (group: ShardsClient, process: string) => ({
   post: (envelope: Mail.Envelope) => orOlder(group.Post(envelope), () => group.Save(envelope)),

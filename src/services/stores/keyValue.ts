@@ -9,9 +9,13 @@ import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import { unchecked } from "../../model/storable/Storable.ts"
 import * as Table from "../../model/Table.ts"
+import { Bounded } from "../../replicated/machine/service/annotations.ts"
 import * as IdempotencyCache from "../../replicated/machine/sessions/IdempotencyCache.ts"
 import * as ReplicatedService from "../../replicated/ReplicatedService.ts"
 import { ReadOnly } from "../../replicated/ReplicatedService.ts"
+import { maxRowsPerCall } from "../limits.ts"
+import { Purged } from "./admin.ts"
+import { Portion } from "./Portion.ts"
 import { find, fitting, letIn, sweep, without } from "./rows.ts"
 
 /** A text, or bytes in base64. */
@@ -36,8 +40,9 @@ export const Values = ReplicatedService.make("EffectValues", {
     Rpc.make("Set", { payload: Entry }),
     Rpc.make("Replace", { payload: { ...Entry.fields, digest: Schema.String }, success: Schema.Boolean }),
     Rpc.make("Remove", { payload: { key: Schema.String } }),
+    Rpc.make("Purge", { payload: { prefix: Schema.String }, success: Purged }).annotate(Bounded, true),
+    // The older forms of `Purge`, `Page` and `Replace`.
     Rpc.make("Sweep", { payload: { prefix: Schema.String }, success: Schema.Natural }),
-    // The older forms of `Page` and `Replace`.
     Rpc.make("Keys", { success: Schema.Array(Schema.String) }).annotate(ReadOnly, true),
     Rpc.make("Swap", { payload: { ...Entry.fields, expected: Value }, success: Schema.Boolean }),
   ),
@@ -66,6 +71,11 @@ export const Values = ReplicatedService.make("EffectValues", {
     *Remove(entries, { key }) {
       return [Table.remove(entries, key), undefined]
     },
+    *Purge(entries, { prefix }, call) {
+      const portion = new Portion(maxRowsPerCall, call)
+      const rows = portion.take(Table.range(entries, { prefix }), ({ key, value }) => key.length + value.text.length)
+      return [without(entries, rows), { purged: rows.length, hasMore: portion.isFull }]
+    },
     *Sweep(entries, { prefix }) {
       const swept = sweep(Table.range(entries, { prefix }))
       return [without(entries, swept), swept.length]
@@ -79,5 +89,5 @@ export const Values = ReplicatedService.make("EffectValues", {
       return [isExpected ? Table.set(entries, { key, value }) : entries, isExpected]
     },
   },
-  whenFull: { Remove: letIn, Sweep: letIn },
+  whenFull: { Remove: letIn, Purge: letIn, Sweep: letIn },
 })

@@ -38,6 +38,8 @@ export interface Runnable {
   /** The payload of a call of a service. An overrun counts against it, because one client may call for many users. */
   readonly payload?: Schema.Json | undefined
   readonly limitMs: number
+  /** Whether its procedure has the annotation `Bounded`. */
+  readonly isBounded?: boolean | undefined
   readonly allowance?: Allowance | undefined
 }
 
@@ -71,6 +73,7 @@ class OfCall implements Runnable {
   readonly transaction: string | undefined
   readonly payload: Schema.Json | undefined
   readonly limitMs: number
+  readonly isBounded: boolean | undefined
   isInCrowd: Runnable["isInCrowd"] = undefined
 
   constructor(procedure: Procedure, call: Call) {
@@ -81,6 +84,7 @@ class OfCall implements Runnable {
     this.transaction = call.transaction?.id
     this.payload = actor === undefined ? call.payload : undefined
     this.limitMs = procedure.timeLimitMs
+    this.isBounded = procedure.isBounded
   }
 }
 
@@ -94,6 +98,7 @@ export const ofRead = (procedure: Procedure, query: Request, cohort?: number): R
   procedure: procedure.fullName,
   actor: `${procedure.fullName} ${actorOf(procedure, query) ?? shortened(JSON.stringify(query.payload))}`,
   limitMs: procedure.timeLimitMs,
+  isBounded: procedure.isBounded,
 })
 
 /** An entry that runs no handler, such as the opening of a session. */

@@ -18,6 +18,7 @@ import * as SchemaCodec from "../../../runtime/SchemaCodec.ts"
 import { Topics } from "../../wire/watches.ts"
 import {
   accessOf,
+  Bounded,
   defectSchemaOf,
   FailsFast,
   ForOperators,
@@ -83,6 +84,7 @@ export interface Procedure {
   readonly actorKeys?: ReturnType<typeof keysOf>
   readonly ownerOf?: OwnerOf | undefined
   readonly failsFast?: boolean
+  readonly isBounded?: boolean
   readonly bucketOf?: BucketOf | undefined
   readonly timeLimitMs: number
   readonly payload: SchemaCodec.JsonCodec<unknown>
@@ -226,6 +228,7 @@ const procedureOf = (service: Any, rpc: Rpc.Any): Procedure => {
     actorKeys: keysOf(rpc),
     ownerOf: Context.get(annotations, OwnerOf),
     failsFast: Context.get(annotations, FailsFast),
+    isBounded: Context.get(annotations, Bounded),
     bucketOf,
     timeLimitMs: Duration.toMillis(timeLimit.value),
     payload: codec(payloadSchema, "its payload", (schema) => unshared(schema, parseOptionsOf(rpc))),

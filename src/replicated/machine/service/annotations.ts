@@ -96,6 +96,14 @@ export const FailsFast: Context.Reference<boolean> = Context.Reference("@synod/s
   defaultValue: () => false,
 })
 
+/**
+ * Marks a procedure for operators that does a bounded amount of work in each run. If one overruns, the machine was too busy. So the
+ * next run gets the whole time limit again, and the defect says to try again.
+ */
+export const Bounded: Context.Reference<boolean> = Context.Reference("@synod/synod/replicated/Bounded", {
+  defaultValue: () => false,
+})
+
 /** The limit of due work, and of a procedure without the annotation. */
 export const defaultTimeLimitMs = 5000
 

@@ -15,7 +15,7 @@ import { maxOverruns } from "../limits.ts"
 import { sendNotice } from "./notices.ts"
 import { culpritOf, reportOf } from "./names.ts"
 import { lateMs, shortMs } from "./times.ts"
-import { nativeOverrun } from "./defects.ts"
+import { nativeOverrun, tooBusy } from "./defects.ts"
 
 /** The next leader may be within the same run, so a notice is tried for that long, and this much longer. */
 const marginMs = 3000
@@ -53,7 +53,8 @@ export class LateStops {
     this.learn(notice)
     // A log of commands takes no notices.
     if (this.with.machine.isStored) sendNotice(this.with, notice, ms + marginMs)
-    return culprit === undefined ? undefined : nativeOverrun(run.ms)
+    if (culprit === undefined) return undefined
+    return runnable.isBounded === true ? tooBusy(run.ms) : nativeOverrun(run.ms)
   }
 
   /** Takes a notice from the log. */

@@ -15,7 +15,7 @@ import type { Allowance } from "../../machine/service/Service.ts"
 import type { LongRun } from "../../machine/WriteSet.ts"
 import { maxOverruns } from "../limits.ts"
 import { type Costs, type Named, slowMs } from "./Costs.ts"
-import { cutShort, endsNodes, FatalOverrun, notRun, overrun, repeated, tooGreedy } from "./defects.ts"
+import { cutShort, endsNodes, FatalOverrun, notRun, overrun, repeated, tooBusy, tooGreedy } from "./defects.ts"
 import { LostRuns } from "./LostRuns.ts"
 import { culpritOf } from "./names.ts"
 import { Probations } from "./Probations.ts"
@@ -58,7 +58,7 @@ export class Overruns {
 
   /** The defect of a run that was stopped after the time that it was allowed. */
   defectAfter(allowedMs: number, runnable: Runnable): Overrun {
-    if (allowedMs >= runnable.limitMs) return overrun(allowedMs)
+    if (allowedMs >= runnable.limitMs) return runnable.isBounded === true ? tooBusy(allowedMs) : overrun(allowedMs)
     return this.probations.isBystander(runnable) ? cutShort(allowedMs, runnable) : repeated(allowedMs, runnable)
   }
 

@@ -7,6 +7,7 @@
  * - If the node had seen it end for the culprit too, as for any live query, then only later runs count.
  * - Calls, due rows and the retries of stopped rows count separately. Rows are spared if they differ from all culprits: see
  *   `Culprits.ts`.
+ * - A procedure with the annotation `Bounded` always keeps its limit. Operators need those most when a node is in trouble.
  *
  * A probation ends by itself. For an actor and for retries, the next one lasts twice as long.
  *
@@ -78,6 +79,7 @@ export class Probations {
   allowedMs(runnable: Runnable): number {
     const { allowance, isRetry, limitMs } = runnable
     if (allowance === "full" || (allowance === undefined && this.ofGroups.size === 0)) return limitMs
+    if (runnable.isBounded === true) return limitMs
     if (this.hasOwn(runnable)) return Math.min(limitMs, shortMs)
     if (!this.isDoubted(runnable)) return limitMs
     // A retry was stopped before, so another 250 ms would not help. If a deploy has made it quick, a short time is enough.

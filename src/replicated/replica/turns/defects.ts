@@ -17,6 +17,15 @@ export const overrun = (limitMs: number): Overrun =>
     true,
   )
 
+/** The defect of a procedure that does only a bounded amount of work, and has still exceeded its time limit. */
+export const tooBusy = (ms: number): Overrun =>
+  new Overrun(
+    `it was stopped after ${
+      inWords(ms)
+    }; the machine or the disk of the node may be too busy, so try again in a minute`,
+    true,
+  )
+
 /** The defect of a handler that was stopped early, because of an earlier run for its own actor. */
 export const repeated = (allowedMs: number, { limitMs, procedure }: Runnable): Overrun =>
   new Overrun(

@@ -7,9 +7,11 @@ import { Iterable, Option, Schema } from "effect"
 import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Table from "../../../model/Table.ts"
-import { ReadOnly } from "../../../replicated/ReplicatedService.ts"
+import { Bounded } from "../../../replicated/machine/service/annotations.ts"
+import { type Call, ReadOnly } from "../../../replicated/ReplicatedService.ts"
 import { maxRowsPerCall } from "../../limits.ts"
 import { Purged } from "../admin.ts"
+import { Portion } from "../Portion.ts"
 import { keyOf, Millis, sweep, without } from "../rows.ts"
 import type { Message } from "./Mail.ts"
 import { discard, endedBefore, repliesOf } from "./messages.ts"
@@ -30,19 +32,23 @@ export const Procedures = RpcGroup.make(
     payload: { entityType, beforeMs: Millis, limit: Schema.optionalKey(Schema.Natural) },
     success: Purged,
   }),
-)
+).annotateRpcs(Bounded, true)
+
+const lengthOf = ({ json }: { readonly json: string }): number => json.length
 
 /** Deletes a portion of rows. The replies of a long stream take several calls, and its request goes with the last one. */
-const purge = (state: State, requests: Iterable<Message>): readonly [State, Purged] => {
+const purge = (state: State, requests: Iterable<Message>, call: Call): readonly [State, Purged] => {
   let { mail } = state
   let [room, purged] = [maxRowsPerCall, 0]
+  const bySize = new Portion(Infinity, call)
   for (const request of requests) {
-    const replies = Array.from(Iterable.take(repliesOf(mail, request, "all"), room + 1))
-    if (replies.length >= room) {
-      mail = { ...mail, replies: without(mail.replies, replies.slice(0, -1)) }
+    const [replies, hasMore] = bySize.page(Iterable.take(repliesOf(mail, request, "all"), room + 1), lengthOf)
+    if (replies.length >= room || hasMore || (bySize.isFull && purged > 0)) {
+      mail = { ...mail, replies: without(mail.replies, hasMore ? replies : replies.slice(0, -1)) }
       return [{ ...state, mail }, { purged, hasMore: true }]
     }
     mail = discard(mail, [request])
+    bySize.take([request], lengthOf)
     room -= 1 + replies.length
     purged++
   }
@@ -64,11 +70,11 @@ export const handlers: Handlers<typeof Procedures> = {
     })
     return [state, counted]
   },
-  *Purge(state, { entityId, entityType }) {
+  *Purge(state, { entityId, entityType }, call) {
     const prefix = entityId === undefined ? keyOf(entityType) : keyOf(entityType, entityId)
-    return purge(state, Table.range(state.mail.messages, { index: "entity", prefix }))
+    return purge(state, Table.range(state.mail.messages, { index: "entity", prefix }), call)
   },
-  *PurgeEnded(state, { beforeMs, entityType, limit = Infinity }) {
-    return purge(state, Iterable.take(endedBefore(state.mail, entityType, beforeMs), limit))
+  *PurgeEnded(state, { beforeMs, entityType, limit = Infinity }, call) {
+    return purge(state, Iterable.take(endedBefore(state.mail, entityType, beforeMs), limit), call)
   },
 }

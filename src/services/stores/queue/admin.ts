@@ -7,10 +7,12 @@ import { Iterable, Option, Schema } from "effect"
 import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Table from "../../../model/Table.ts"
+import { Bounded } from "../../../replicated/machine/service/annotations.ts"
 import type * as ReplicatedService from "../../../replicated/ReplicatedService.ts"
 import { ReadOnly } from "../../../replicated/ReplicatedService.ts"
 import { maxReasonLength, maxRowsPerCall } from "../../limits.ts"
 import { ageGauge, count, type Counter, countGauge, countRpc, PageSize, purgeRpc } from "../admin.ts"
+import { Portion } from "../Portion.ts"
 import { Embedded, find, keyOf, without } from "../rows.ts"
 import {
   dateMsOf,
@@ -76,6 +78,8 @@ export const jobOf = (element: Element, now: Now): Job => ({
 
 const failsByState = { payload: Named.fields, error: Schema.Union([JobNotFound, WrongJobState]) }
 
+export const Cancel = Rpc.make("Cancel", failsByState)
+
 export const Purge = purgeRpc({ queue: Filter.fields.queue, state: JobState })
 
 /** The procedures for operators. If an answer has a `next`, pass it as `after` to get more. */
@@ -95,9 +99,9 @@ export const Procedures = RpcGroup.make(
   /** Makes a delayed or failed job ready now. A failed one gets all its attempts again. */
   Rpc.make("Retry", failsByState),
   /** Makes a job fail. A worker that runs it is not interrupted, but its outcome no longer counts. */
-  Rpc.make("Cancel", failsByState),
+  Cancel,
   Purge,
-)
+).annotateRpcs(Bounded, true)
 export type Procedures = RpcGroup.Rpcs<typeof Procedures>
 
 interface Selection {
@@ -107,22 +111,24 @@ interface Selection {
   readonly after?: Table.Cursor | undefined
 }
 
+const lengthOf = ({ id, json }: Element): number => id.length + json.length
+
 /** A page of the jobs in a state, up to a date: of one queue, or of one queue after another. */
 const pageOf = (
   all: State,
   { after, latestMs = Number.MAX_SAFE_INTEGER, queue, state }: Selection,
-  limit: number,
+  portion: Portion,
 ): Table.Page<Element> => {
-  const rows: Array<Element> = []
-  for (const name of queue === undefined ? queuesOf(all) : [queue]) {
-    const range = { index: "queue", prefix: [name, state], lte: [name, state, latestMs], after } as const
-    for (const row of Table.range(all.elements, range)) {
-      const last = rows[limit - 1]
-      if (last !== undefined) return { rows, next: Option.some([placeOf(last), Table.keyOf(all.elements, last)]) }
-      rows.push(row)
-    }
+  const selected = Iterable.flatMap(
+    queue === undefined ? queuesOf(all) : [queue],
+    (name) => Table.range(all.elements, { index: "queue", prefix: [name, state], lte: [name, state, latestMs], after }),
+  )
+  const [rows, hasMore] = portion.page(selected, lengthOf)
+  const last = hasMore ? rows.at(-1) : undefined
+  return {
+    rows,
+    next: last === undefined ? Option.none() : Option.some([placeOf(last), Table.keyOf(all.elements, last)]),
   }
-  return { rows, next: Option.none() }
 }
 
 function* named({ elements }: State, { id, queue }: { readonly queue: string; readonly id: string }) {
@@ -135,9 +141,11 @@ export const handlers: ReplicatedService.Handlers<RpcGroup.Rpcs<typeof Procedure
   },
   *List(state, { after, limit = 100, queue, state: wanted }, call) {
     const now = yield* nowOf(call)
+    const portion = new Portion(limit, call)
+    const all = { index: "queue", prefix: queue === undefined ? undefined : [queue] as const, after } as const
     const { next, rows } = wanted === undefined
-      ? Table.page(state.elements, { index: "queue", prefix: queue === undefined ? undefined : [queue], after, limit })
-      : pageOf(state, { queue, state: wanted, after }, limit)
+      ? Table.page(state.elements, { ...all, limit: portion.limitFor(Table.range(state.elements, all), lengthOf) })
+      : pageOf(state, { queue, state: wanted, after }, portion)
     return [state, { jobs: rows.map((element) => jobOf(element, now)), next: Option.getOrNull(next) }]
   },
   *Show(state, name, call) {
@@ -163,7 +171,7 @@ export const handlers: ReplicatedService.Handlers<RpcGroup.Rpcs<typeof Procedure
   },
   *Purge(state, { olderThanMs, queue, state: wanted }, call) {
     const latestMs = olderThanMs === undefined ? undefined : dateMsOf(yield* nowOf(call)) - olderThanMs
-    const { next, rows } = pageOf(state, { queue, state: wanted, latestMs }, maxRowsPerCall)
+    const { next, rows } = pageOf(state, { queue, state: wanted, latestMs }, new Portion(maxRowsPerCall, call))
     return [{ ...state, elements: without(state.elements, rows) }, {
       purged: rows.length,
       hasMore: Option.isSome(next),

@@ -7,7 +7,7 @@
 import { Schema } from "effect"
 import * as Rpc from "effect/rpc/Rpc"
 import type * as RpcGroup from "effect/rpc/RpcGroup"
-import { NeedsToken, NonTransactional } from "../../../replicated/machine/service/annotations.ts"
+import { Bounded, NeedsToken, NonTransactional } from "../../../replicated/machine/service/annotations.ts"
 import { Purged } from "../admin.ts"
 import * as Admin from "./admin.ts"
 
@@ -26,9 +26,12 @@ export const mayBeOfActors = (queue: string): boolean => queue.startsWith(prefix
 const Purge = Rpc.make("Purge", {
   payload: { ...Admin.Purge.payloadSchema.fields, beforeMs: Schema.optionalKey(Schema.Finite) },
   success: Schema.Struct({ ...Purged.fields, beforeMs: Schema.Finite }),
-})
+}).annotate(Bounded, true)
 
-export const Procedures = Admin.Procedures.omit("Purge").add(Purge).prefix("_queue")
+/** It checks the payload with the program's own Schema, which may be endless. */
+const Cancel = Admin.Cancel.annotate(Bounded, false)
+
+export const Procedures = Admin.Procedures.omit("Cancel", "Purge").add(Cancel, Purge).prefix("_queue")
   .annotateRpcs(NeedsToken, true)
   .annotateRpcs(NonTransactional, true)
 export type Procedures = RpcGroup.Rpcs<typeof Procedures>

@@ -8,10 +8,12 @@ import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import { violated } from "../../../internal/invariant.ts"
 import * as Table from "../../../model/Table.ts"
+import { Bounded } from "../../../replicated/machine/service/annotations.ts"
 import type * as ReplicatedService from "../../../replicated/ReplicatedService.ts"
 import { ReadOnly } from "../../../replicated/ReplicatedService.ts"
-import { maxPurgedExecutions, maxRowsPerCall } from "../../limits.ts"
+import { maxDeletedSteps, maxPurgedExecutions, maxRowsPerCall } from "../../limits.ts"
 import { ageGauge, count, type Counter, countGauge, countRpc, latestMsOf, PageSize, purgeRpc } from "../admin.ts"
+import { Portion } from "../Portion.ts"
 import { Embedded, find, keyOf, without } from "../rows.ts"
 import { ageMsOf, type Execution, keyOfStep, type State, statusOf, withoutSetbacks } from "./Execution.ts"
 import { ExecutionNotFound, Filter, Named, Status, Summary, Tally, WrongExecutionState } from "./operators.ts"
@@ -90,7 +92,7 @@ export const Procedures = RpcGroup.make(
     payload: { after: Schema.optionalKey(Table.Cursor) },
     success: Schema.Struct({ purged: Schema.Natural, next: Schema.NullOr(Table.Cursor) }),
   }),
-)
+).annotateRpcs(Bounded, true)
 export type Procedures = RpcGroup.Rpcs<typeof Procedures>
 
 const summariesOf = (execution: Execution, nowMs: number): ReadonlyArray<Summary> => {
@@ -109,6 +111,17 @@ const lookUp = Effect.fnUntraced(
   },
 )
 
+const lengthOf = ({ payload, stage }: Execution): number =>
+  payload.length + ("result" in stage ? stage.result?.length ?? 0 : 0)
+
+/** The length of the steps that go at once when an execution is purged. */
+const lengthOfFirstSteps = ({ steps }: State, { key }: Execution): number =>
+  Iterable.reduce(
+    Iterable.take(Table.range(steps, { prefix: keyOf(key) }), maxDeletedSteps),
+    0,
+    (sum, { json }) => sum + json.length,
+  )
+
 /** A parent would start a child again whose result is gone. So a child that is cancelled here keeps that result. */
 const purge = (state: State, key: string, nowMs: number): Moved => {
   const execution = find(state.executions, key) ?? violated("an execution is gone before it was purged")
@@ -121,16 +134,15 @@ export const handlers: ReplicatedService.Handlers<RpcGroup.Rpcs<typeof Procedure
   *Count(state, asked) {
     return [state, count(counter, state, asked.workflow, asked, yield* Clock.currentTimeMillis)]
   },
-  *List(state, { after, limit = 100, state: status, workflow }) {
+  *List(state, { after, limit: most = 100, state: status, workflow }, call) {
     const nowMs = yield* Clock.currentTimeMillis
-    const { next, rows } = status === undefined
-      ? Table.page(state.executions, { prefix: workflow === undefined ? "" : keyOf(workflow), after, limit })
-      : Table.page(state.executions, {
-        index: "status",
-        prefix: workflow === undefined ? [status] : [status, workflow],
-        after,
-        limit,
-      })
+    const range = status === undefined ? { prefix: workflow === undefined ? "" : keyOf(workflow), after } : {
+      index: "status",
+      prefix: workflow === undefined ? [status] as const : [status, workflow] as const,
+      after,
+    } as const
+    const limit = new Portion(most, call).limitFor(Table.range(state.executions, range), lengthOf)
+    const { next, rows } = Table.page(state.executions, { ...range, limit })
     return [state, { executions: rows.flatMap((row) => summariesOf(row, nowMs)), next: Option.getOrNull(next) }]
   },
   *Show(state, asked) {
@@ -164,19 +176,24 @@ export const handlers: ReplicatedService.Handlers<RpcGroup.Rpcs<typeof Procedure
       : resume(state, execution, "safe", nowMs)
     return answering(cancelled, undefined)
   },
-  *Purge(state, { olderThanMs, state: status, workflow }) {
+  *Purge(state, { olderThanMs, state: status, workflow }, call) {
     const nowMs = yield* Clock.currentTimeMillis
     const latestMs = latestMsOf(olderThanMs, nowMs)
     const old = Iterable.flatMap(
       workflow === undefined ? workflowsOf(state) : [workflow],
       (name) => Table.range(state.executions, inState(name, status, latestMs)),
     )
-    const keys = Array.from(Iterable.take(old, maxPurgedExecutions), Struct.get("key"))
+    const portion = new Portion(maxPurgedExecutions, call)
+    const keys = portion.take(old, (one) => lengthOf(one) + lengthOfFirstSteps(state, one)).map(Struct.get("key"))
     const moved = keys.reduce((moved: Moved, key) => andThen(moved, (next) => purge(next, key, nowMs)), [state, []])
-    return answering(moved, { purged: keys.length, hasMore: keys.length === maxPurgedExecutions })
+    return answering(moved, { purged: keys.length, hasMore: portion.isFull })
   },
-  *PurgeUnstarted(state, { after }) {
-    const { next, rows } = Table.page(state.steps, { after, limit: maxRowsPerCall })
+  *PurgeUnstarted(state, { after }, call) {
+    const limit = new Portion(maxRowsPerCall, call).limitFor(
+      Table.range(state.steps, { after }),
+      ({ json }) => json.length,
+    )
+    const { next, rows } = Table.page(state.steps, { after, limit })
     const early = rows.filter(({ execution }) => !Table.has(state.executions, execution))
     return [{ ...state, steps: without(state.steps, early) }, { purged: early.length, next: Option.getOrNull(next) }]
   },
