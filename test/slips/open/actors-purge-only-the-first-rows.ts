@@ -6,8 +6,8 @@ export const slip: Slip = {
   hint: { service: "actors", program: "test/actors/days.ts" },
   edits: [{
     file: "src/actors/deletion/purge.ts",
-    from: "if (step.left > 0) return",
-    to: "if (step.left >= 0) return",
+    from: "if (!step.portion.isFull) return",
+    to: "if (true) return",
   }],
   witness,
 }
