@@ -88,6 +88,17 @@ it.effect("a request that times out names its own obstacle, although others are 
     }
   }).pipe(onCluster))
 
+it.effect("requests that wait for different types each name their own", () =>
+  Effect.gen(function* () {
+    const [shop, login] = [yield* actorOf(Shop), yield* actorOf(Login)]
+    yield* login.Add()
+    yield* deployToTwo(counter(Shop, [toCents]), counter(Login, [toCents]))
+    const requests = [shop.Add(), login.Add(), shop.Get(), login.Get()]
+    const errors = yield* Effect.forEach(requests, Effect.flip, { concurrency: "unbounded" })
+    expect(errors.map(({ message }) => /service "(\w+)" waits/.exec(message)?.[1]))
+      .toEqual(["Shop", "Login", "Shop", "Login"])
+  }).pipe(onCluster))
+
 it.effect("a read says why a step cannot begin, as a write does", () =>
   Effect.gen(function* () {
     const [{ deploy }, shop] = [yield* TestCluster, yield* actorOf(Shop)]

@@ -170,9 +170,10 @@ inCluster(
     yield* Undo({ target, problem: "enough" })
     expect((yield* Effect.flip(done)).message).toContain("was undone, and nothing has moved: enough")
     yield* at(1, restartAll)
-    expect((yield* Effect.flip((yield* at(1, Account.client))(fourth).Balance())).message).toContain(
-      "has no actors yet",
-    )
+    const atSpare = (yield* at(1, Account.client))(fourth)
+    const refusal = { code: "CannotServe", problem: expect.stringContaining("has no actors yet") }
+    expect(yield* Effect.flip(atSpare.Balance())).toMatchObject(refusal)
+    expect(yield* Effect.flip(atSpare.Close())).toMatchObject(refusal)
     yield* beginSplit(yield* ReplicatedClient, yield* at(1, Effect.service(ReplicatedClient)))
     yield* Effect.sleep("3 seconds")
     expect([(yield* at(1, report)).mode, yield* at(1, stored)]).toEqual(["serving", 0])

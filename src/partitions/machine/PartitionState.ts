@@ -185,7 +185,7 @@ export class PartitionState implements Ownership {
     { isLocal = false, payload, procedure }: Asked,
   ): Obstacle | undefined {
     const { mode, number } = own
-    if (mode === "spare") return pause(`partition ${number} ${whyIdle.spare}`)
+    if (mode === "spare") return { ...pause(`partition ${number} ${whyIdle.spare}`), code: "CannotServe" }
     if (mode !== "serving") {
       return { why: `partition ${number} ${whyIdle[mode]}`, isLasting: true, awaitsOperator: mode === "restored" }
     }

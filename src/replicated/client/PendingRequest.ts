@@ -7,7 +7,7 @@ import { invariant } from "../../internal/invariant.ts"
 import { knobs } from "../../internal/knobs.ts"
 import type { Deadlines } from "../../internal/time/Deadlines.ts"
 import { codeOfRejection } from "../wire/codes.ts"
-import type { Request, Response } from "../wire/messages.ts"
+import type { RefusalCode, Request, Response } from "../wire/messages.ts"
 import type { Rejected, TokenRefused } from "./errors.ts"
 import { maxInFlight } from "./limits.ts"
 
@@ -26,6 +26,12 @@ export const rejectionOf = (answer: Answer, what: string): Rejection => {
   return { problem, ...reason !== undefined && reason !== "Token" && { reason }, code: codeOfRejection(answer) }
 }
 
+/** Why a request has no answer yet. It has a code if a node has refused the request with one. */
+export interface Hindrance {
+  readonly problem: string
+  readonly code?: RefusalCode
+}
+
 /** One attempt of a request: the link that carries it, and its id there. */
 export interface Attempt {
   readonly link: { readonly forget: (pending: PendingRequest) => void }
@@ -40,8 +46,8 @@ export abstract class PendingRequest {
   isOver = false
   /** How long it has paused by itself so far. */
   pausedMs = 0
-  /** The reason for its latest such pause. */
-  pausedBy: string | undefined
+  /** The latest refusal after which it was sent again. */
+  refusedBy: Hindrance | undefined
 
   /** Makes the request for an attempt, with the number that it has there. */
   abstract request(id: number): Request

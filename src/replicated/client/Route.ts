@@ -6,11 +6,12 @@
 import { type Duration, Effect, type Fiber, Number as Num, type Pull, Schedule } from "effect"
 import type { NodeId } from "../../model/NodeId.ts"
 import * as View from "../../model/View.ts"
-import { fullSessionCode, type Response } from "../wire/messages.ts"
+import { isRefusalCode } from "../wire/codes.ts"
+import { fullSessionCode, type Response, type Unavailable } from "../wire/messages.ts"
 import { TokenRefused } from "./errors.ts"
 import { LeaderSearch } from "./LeaderSearch.ts"
 import type { Link, LinkUser } from "./Link.ts"
-import type { PendingRequest } from "./PendingRequest.ts"
+import type { Hindrance, PendingRequest } from "./PendingRequest.ts"
 
 /** The reason given at a timeout when the client noticed no other problem. */
 const unexplained = "no answer came in time; the node may be busy, or wait for the locks of a transaction"
@@ -45,6 +46,8 @@ export class Route implements LinkUser {
   readonly pinnedBy: Set<object> = new Set()
   /** The latest problem since the last answer. */
   private latestProblem = unexplained
+  /** The latest refusal of a request, and whether only that one had to wait. */
+  private latestRefusal: { readonly problem: string; readonly isPause: boolean } | undefined
   /** The leader that a node has named last, since the last answer. */
   private referral: { readonly by: Link; readonly leader: NodeId } | undefined
   private readonly links: ReadonlyArray<Link>
@@ -138,10 +141,13 @@ export class Route implements LinkUser {
         (latestProblem === claim || latestProblem === unexplained ? "" : `; ${latestProblem}`)
   }
 
-  /** Why no answer comes to one request. The answers to others do not end its own pause. */
-  problemOf({ pausedBy }: PendingRequest): string {
-    const { problem } = this
-    return problem === unexplained ? pausedBy ?? problem : problem
+  /** Why no answer comes to one request. Its own refusal counts, whether others are answered or refused meanwhile. */
+  hindranceOf({ refusedBy }: Partial<Pick<PendingRequest, "refusedBy">>): Hindrance {
+    const { latestRefusal, problem } = this
+    if (problem === latestRefusal?.problem) {
+      return refusedBy ?? { problem: latestRefusal.isPause ? unexplained : problem }
+    }
+    return problem === unexplained ? refusedBy ?? { problem } : { problem }
   }
 
   /** Whether a request would leave at once. */
@@ -181,8 +187,21 @@ export class Route implements LinkUser {
     this.ask(pending)
   }
 
-  private askLater(pending: PendingRequest, problem: string): void {
-    this.latestProblem = pending.pausedBy = problem
+  /** Handles a refusal that is not final. */
+  private putOff(link: Link, pending: PendingRequest, { code, isPause = false, why }: Unavailable): void {
+    const problem = `${link.address}: ${why}`
+    pending.refusedBy = { problem, ...isRefusalCode(code) && { code } }
+    if (isPause) {
+      this.latestProblem = problem
+      this.askLater(pending)
+    } else {
+      this.leave(link, problem, "busy")
+      this.askAgain(pending)
+    }
+    if (this.latestProblem === problem) this.latestRefusal = { problem, isPause }
+  }
+
+  private askLater(pending: PendingRequest): void {
     const pauseMs = Num.clamp(pending.pausedMs / 4, ownPauseMs)
     pending.pausedMs += pauseMs
     this.fork(Effect.delay(Effect.sync(() => this.askAgain(pending)), pauseMs))
@@ -198,9 +217,7 @@ export class Route implements LinkUser {
       case "Unavailable":
         if (response.isFinal === true) return pending.answer(response)
         if (response.code === fullSessionCode && pending.leaveFullSession?.() === true) return
-        if (response.isPause === true) return this.askLater(pending, `${link.address}: ${response.why}`)
-        this.leave(link, `${link.address}: ${response.why}`, "busy")
-        return this.askAgain(pending)
+        return this.putOff(link, pending, response)
       case "Unknown":
         this.leave(link, `${link.address}: ${response.why ?? "the leader changed"}`)
         return this.retry(pending)

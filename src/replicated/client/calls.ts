@@ -244,9 +244,9 @@ export class PendingCall extends CallerRequest<Exit, CallError> {
   }
 
   protected giveUp(): void {
-    const problem = this.lane.route.problemOf(this)
+    const hindrance = this.lane.route.hindranceOf(this)
     const isUnknown = this.isInDoubt || this.at !== undefined
-    this.finish(Effect.fail(isUnknown ? this.outcomeUnknown(problem) : new Unavailable({ problem })))
+    this.finish(Effect.fail(isUnknown ? this.outcomeUnknown(hindrance.problem) : new Unavailable(hindrance)))
   }
 
   /** Fails with an error which says that nothing was done, unless an earlier attempt may have taken effect. */
@@ -310,10 +310,10 @@ export class PendingQuery extends CallerRequest<Answered, QueryError> {
   }
 
   protected giveUp(): void {
-    const problem = this.lane.route.problemOf(this)
+    const hindrance = this.lane.route.hindranceOf(this)
     // A change of the members needs no session, because it is safe to repeat.
     const mayTakeEffect = this.isSent && tagOf(this.procedure) === "ChangeMembers"
-    this.finish(Effect.fail(new Unavailable({ problem, ...mayTakeEffect && { mayTakeEffect } })))
+    this.finish(Effect.fail(new Unavailable({ ...hindrance, ...mayTakeEffect && { mayTakeEffect } })))
   }
 }
 

@@ -31,7 +31,7 @@ export class Unavailable extends Schema.TaggedError<Unavailable>()("Unavailable"
   /** The cluster has refused the call for now, and other nodes would too. */
   isRefused: Schema.optionalKey(Schema.Boolean),
   /**
-   * The kind of that refusal. Each has one.
+   * The kind of that refusal. Each has one. A call that has timed out has one too, if a node kept refusing it with a code.
    *
    * - "NoRoom": the call would add to a backlog that is full. Let it drain first.
    * - "NoTime": its handler was stopped early, because that procedure has just run endlessly for other actors. Try again in a minute.

@@ -64,7 +64,10 @@ class PendingWatch extends PendingRequest {
 
   override lapse(): void {
     if (this.isOver) return
-    this.waits.begin(this, () => ({ name: `a watch of ${this.watched.service}`, problem: this.route.problem }))
+    this.waits.begin(
+      this,
+      () => ({ name: `a watch of ${this.watched.service}`, problem: this.route.hindranceOf(this).problem }),
+    )
   }
 
   override end(): void {
@@ -84,6 +87,7 @@ class PendingWatch extends PendingRequest {
   answer(answer: Answer): void {
     const { service } = this.watched
     this.waits.end(this)
+    this.refusedBy = undefined
     switch (answer._tag) {
       case "Watching":
         return this.reach(answer)

@@ -13,8 +13,10 @@ import { noOperator, notOwned, noWriteSets, type RowsRefused } from "./rows.ts"
 /** Rejects a request for a fault that has no code of its own. */
 export const badRequest = (id: number, problem: string): Invalid => Invalid({ id, problem, code: "BadRequest" })
 
+/** Whether this version knows the code of a refusal. */
+export const isRefusalCode: (code: unknown) => code is RefusalCode = Schema.is(RefusalCode)
+
 const isRejectionCode = Schema.is(RejectionCode)
-const isRefusalCode = Schema.is(RefusalCode)
 const isDefectCode = Schema.is(DefectCode)
 
 const saysNoProcedure = (problem: string): boolean => problem.includes(' has no procedure "')

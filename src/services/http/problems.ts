@@ -134,7 +134,10 @@ const asProblem = Schema.decodeUnknownSync(ProblemDetails.Schema)
 export const shownTo = ({ guest }: Access, error: client.CallError): client.CallError => {
   if (guest === undefined || !("problem" in error) || !`${error.problem}`.includes("://")) return error
   const problem = "this node cannot reach the others"
-  if (error._tag === "Unavailable" && error.isRefused !== true) return new client.Unavailable({ problem })
+  if (error._tag === "Unavailable" && error.isRefused !== true) {
+    const { code } = error
+    return new client.Unavailable(code === undefined ? { problem } : { problem: "the nodes kept refusing it", code })
+  }
   if (error._tag !== "OutcomeUnknown") return error
   return new client.OutcomeUnknown({ service: error.service, procedure: error.procedure, problem })
 }

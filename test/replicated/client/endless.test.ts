@@ -78,6 +78,30 @@ it.effect.each(["a watch of Counter", "the live query Counter.Get"])("%s that wa
   return simulate(loggedTo(lines, program), { seed: 1 })
 })
 
+it.effect("watches and live queries that wait for different reasons each warn of their own", () => {
+  const lines: Array<string> = []
+  const program = Effect.gen(function* () {
+    const { after } = yield* Timers
+    const connect: Transport["connect"] = ({ opened, responded }) => {
+      const pause = (request: Request) => {
+        if (request._tag !== "Query" && request._tag !== "Watch") return
+        after(
+          1,
+          () => responded({ _tag: "Unavailable", id: request.id, why: `${request.service} waits`, isPause: true }),
+        )
+      }
+      return after(1, () => opened(NodeId.make("a"), pause))
+    }
+    const { live, watch } = yield* ReplicatedClient.make([{ address: "a", connect }])
+    for (const service of ["P", "Q"]) yield* Effect.forkChild(Stream.runDrain(watch(service, null)))
+    for (const service of ["R", "S"]) yield* Effect.forkChild(Stream.runDrain(live({ ...query, service })))
+    yield* Effect.sleep("70 seconds")
+    expect(lines.length).toBeGreaterThan(0)
+    for (const line of lines) expect(line).toMatch(/(?:watch of|live query) (\w)\b.*: \1 waits/)
+  })
+  return simulate(loggedTo(lines, program), { seed: 1 })
+})
+
 it.effect("a live query that ends during a pause is not sent again", () => {
   let asked = 0
   const program = Effect.gen(function* () {

@@ -220,3 +220,11 @@ it("A guest learns no address from an outage, and an EventSource gets a whole pr
   const request = { headers: { accept: "text/event-stream" }, url: count }
   expect(retryOfEventSource(request, blank(503, "not yet"))?.text).toMatch(/event: ended\ndata: .*"status":503/)
 })
+
+it("a guest learns the code of a refusal that has outlasted its call, but no address", () => {
+  const error = new Unavailable({ problem: "ws://10.0.0.2: partition 1 has no actors yet", code: "CannotServe" })
+  expect(shownTo({ guest: "visitor" }, error)).toMatchObject({
+    code: "CannotServe",
+    problem: expect.not.stringContaining("10.0.0.2"),
+  })
+})

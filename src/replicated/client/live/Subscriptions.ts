@@ -78,6 +78,8 @@ export interface Query {
   patience: number
   /** How many attempts in a row have had no answer after `slowMs`. */
   slowAttempts: number
+  /** The latest refusal of an attempt since its last answer. */
+  refusedBy?: PendingRequest["refusedBy"]
 }
 
 /** A query that runs this long may cost its node the lead. If it then followed the next leader, it would depose that too. */
@@ -263,8 +265,9 @@ export class Subscriptions {
     this.route.pinnedBy.delete(query)
   }
 
-  private describe({ procedure: { procedure, service } }: Query) {
-    return { name: `the live query ${service}.${procedure}`, problem: this.route.problem }
+  private describe(query: Query) {
+    const { procedure, service } = query.procedure
+    return { name: `the live query ${service}.${procedure}`, problem: this.route.hindranceOf(query).problem }
   }
 
   private noteStall(): void {
@@ -295,6 +298,7 @@ export class Subscriptions {
     const { attempt } = query.stage
     this.enter(query, { _tag: next })
     if (attempt === undefined) return
+    query.refusedBy = attempt.refusedBy ?? (attempt.isAnswered ? undefined : query.refusedBy)
     this.held.delete(query)
     attempt.cancelSlow?.()
     attempt.cancelPoll?.()
