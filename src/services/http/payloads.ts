@@ -7,8 +7,9 @@ import { Cause, Clock, Effect, Exit, Predicate, Result, type Schema } from "effe
 import type * as ProblemDetails from "effect/http/ProblemDetails"
 import { messageOf } from "../../internal/messageOf.ts"
 import { Timers } from "../../internal/time/Timers.ts"
-import type { ActorKey } from "../../model/ActorKey.ts"
+import type { ActorKey, ActorKeys } from "../../model/ActorKey.ts"
 import { nestsAtMost } from "../../model/Json.ts"
+import { partAt } from "../../model/storable/Storable.ts"
 import type { ReplicatedClientService } from "../../replicated/client/ReplicatedClientService.ts"
 import { keysOf } from "../../replicated/machine/service/annotations.ts"
 import { decodePayload } from "../../replicated/replica/admission/payloads.ts"
@@ -81,6 +82,13 @@ const mismatchOfActor = (fault: string): string => {
   return `the ${what} does not match its Schema: ${own}`
 }
 
+/** `Schema.Number` also takes "NaN" and the infinities, but no row can have them in its key. */
+const hasEndlessKey = ({ fields }: ActorKeys, payload: Schema.Json): boolean =>
+  fields.some(({ name, type }) => {
+    const part = partAt(payload, name === undefined ? ["key"] : ["key", name])
+    return type === "number" && /^(NaN|-?Infinity)$/.test(Predicate.isObjectOrArray(part) ? "" : String(part))
+  })
+
 /** The payload as the cluster takes it. That of an actor has the key too. */
 export const payloadFor = (
   { endpoint: { body, rpc }, key }: Target,
@@ -88,7 +96,11 @@ export const payloadFor = (
   mayBeTakenElsewhere: () => boolean,
 ): Payload => {
   // On the path of its service, the body of an actor's procedure has the key too.
-  const hasBody = body !== undefined || (key === undefined && keysOf(rpc) !== undefined)
+  const keysInBody = key === undefined ? keysOf(rpc) : undefined
+  if (keysInBody !== undefined && hasEndlessKey(keysInBody, given)) {
+    return badPayload("the key cannot be NaN or infinite: use a finite number")
+  }
+  const hasBody = body !== undefined || keysInBody !== undefined
   if (!hasBody && !isEmpty(given) && !mayBeTakenElsewhere()) return takesNone
   const payload = hasBody || !isEmpty(given) ? given : null
   const json = key === undefined ? payload : { key, payload }

@@ -117,6 +117,20 @@ it.live("the path names the actor, and the body is the payload of its handler", 
       expect((yield* ask("POST /v1/services/Plain/Hidden")).body).toEqual(problem("use Shown, Staff"))
     })))
 
+it.live("a key that is no finite number is the caller's fault on the path of the service too", () => {
+  const gauge = Actor.implement(Actor.make("Gauge", { key: Schema.Number, rpcs: RpcGroup.make(Who) }), {
+    handlers: { Who: (_, self) => Effect.as(self.state, self.key) },
+  })
+  return servedWith([gauge], ({ ask }) =>
+    Effect.gen(function* () {
+      for (const key of ['"NaN"', '"Infinity"', '"-Infinity"', "1e999"]) {
+        const got = yield* ask("POST /v1/services/Gauge/Who", `{"key":${key},"payload":null}`)
+        expect([key, got.status, got.body]).toEqual([key, 400, problem("use a finite number")])
+      }
+      expect((yield* ask("POST /v1/services/Gauge/Who", { key: 0.5, payload: null })).body).toBe(0.5)
+    }))
+})
+
 it.live("a direct route gives the same answers, and leaves all doubtful paths to the router", () =>
   Effect.gen(function* () {
     const find = directRoutes(services, { client: yield* ReplicatedClient, versions: {} }, () => ({}))
