@@ -24,6 +24,10 @@ interface Fault {
 
 const faults: ReadonlyArray<readonly [codes: ReadonlyArray<string>, fault: Fault]> = [
   [["EEXIST"], { problem: "a file with this name already exists" }],
+  [["ENOTEMPTY"], {
+    problem: "a directory with this name already exists, and is not empty",
+    cure: "check whether another command has just written it, or choose another path",
+  }],
   [["ENOENT"], { problem: "there is no such file or directory" }],
   [["EISDIR", "ENOTDIR"], { problem: "it is a directory, or its path leads through a file" }],
   [["EACCES", "EPERM"], { problem: "this user has no permission for it" }],
