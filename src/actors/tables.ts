@@ -107,7 +107,7 @@ export interface Shared extends Wrapping {
 
 /** Throws if an actor cannot have such a table. */
 export const share = (keys: ActorKeys, own: Schema.Top, what: string): Shared => {
-  const { indexes, keyOf, options } = definedBy(own)
+  const { indexes, keyCode, keyOf, options } = definedBy(own)
   const row: unknown = Reflect.get(Object(Reflect.get(own, "from")), "value")
   if (!Schema.isSchema(row)) throw new TypeError(`${what} must come from Table.schema; use Migration.rows to change it`)
   const refused = (["due", "dueDate", "weight"] as const).find((option) => options[option] !== undefined)
@@ -127,7 +127,11 @@ export const share = (keys: ActorKeys, own: Schema.Top, what: string): Shared =>
   const all = (areUnique: boolean) =>
     Object.fromEntries(indexes.filter(({ isUnique }) => isUnique === areUnique).map((one) => [one.name, prefixed(one)]))
   const table = Table.schema(wrapping.schema, {
-    key: (stored): Key => within(keys.partsOf(stored.actor), keyOf(keyed(stored))),
+    key: wrappingCode(
+      "actor",
+      keyCode,
+      (stored: SharedRow): Key => within(keys.partsOf(stored.actor), keyOf(keyed(stored))),
+    ),
     indexes: all(false),
     unique: all(true),
     protected: options.protected === true,

@@ -131,6 +131,20 @@ it.effect("a row to which a step has given another key is back after its reversa
     expect(yield* shop.Get({ id: 1234 })).toBe("1")
   }).pipe(onCluster))
 
+it.effect("a changed key of an actor's table is refused, even if most rows keep their keys", () =>
+  Effect.gen(function* () {
+    const shop = (yield* Shop.client)()
+    yield* shop.Fill({ counts: ["1", "1", "1"] })
+    const Order = Schema.Struct({ id: Schema.Int, count: Schema.String })
+    const changed = Actor.implement(Shop, {
+      tables: { orders: Table.schema(Order, { key: ({ id }) => id * id }) },
+      handlers: { Fill: () => Effect.void, Get: () => Effect.succeed("served") },
+    })
+    yield* TestCluster.use(({ deploy }) => deploy([changed]))
+    yield* Effect.sleep("3 seconds")
+    expect((yield* Effect.flip(shop.Get({ id: 0 }))).message).toMatch(/cannot read its data: .* would have the key/)
+  }).pipe(onCluster))
+
 it.effect("a type's migration begins while the rows of another are still being converted", () =>
   Effect.gen(function* () {
     const rows = 1000

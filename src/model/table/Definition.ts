@@ -55,7 +55,10 @@ const identityPrefix = "~identity of "
 /** The entry of `Header.built` with the exact fingerprint of an index. The entry of its own name has the rough one. */
 const identityOf = (index: string): string => identityPrefix + index
 
-/** Whether an entry of `Header.built` only says more about another one. */
+/** The entry of `Header.built` with the fingerprint of the table's own `key`. */
+export const keyFunction: string = identityOf("~key")
+
+/** Whether an entry of `Header.built` only says more about another one, or about the key. */
 export const isNote = (entry: string): boolean => entry === weightFunction || entry.startsWith(identityPrefix)
 
 /** The options of `Table.schema`, without their types. */
@@ -99,11 +102,12 @@ const dueIndexOf = (name: DueIndex, due: KeyOf<unknown>): IndexDefinition => ({
   code: codeOf(due),
 })
 
-const builtBy = (indexes: ReadonlyArray<IndexDefinition>, weight: Code | undefined): Header["built"] => ({
+const builtBy = (key: number, indexes: ReadonlyArray<IndexDefinition>, weight: Code | undefined): Header["built"] => ({
   ...Object.fromEntries(indexes.map(({ code, name }) => [name, roughFingerprintOf(code)])),
   [weights]: 0,
   ...weight && { [weightFunction]: roughFingerprintOf(weight), [identityOf(weights)]: ofText(weight.identity) },
   ...Object.fromEntries(indexes.map(({ code, name }) => [identityOf(name), ofText(code.identity)])),
+  [keyFunction]: key,
 })
 
 /** A sum of fractions would depend on the order of the changes, and differ after a snapshot. */
@@ -116,6 +120,9 @@ const whole = (weight: number): number => {
 export class Definition {
   readonly row: SchemaAST.AST
   readonly keyOf: (row: unknown) => Key
+  /** Of the option `key`. */
+  readonly keyCode: Code
+  readonly keyFingerprint: number
   readonly indexes: ReadonlyArray<IndexDefinition>
   /** The indexes that say when rows are due. */
   readonly dueIndexes: ReadonlyArray<DueIndex>
@@ -151,6 +158,8 @@ export class Definition {
     this.options = options
     this.isProtected = options.protected === true
     this.keyOf = (row) => checked(ownKeyOf(row), "the key of a row")
+    this.keyCode = codeOf(ownKeyOf)
+    this.keyFingerprint = ofText(this.keyCode.identity)
     const due = dueIndexes.flatMap((name) =>
       options[name] === undefined ? [] : [dueIndexOf(name, ofIndex(name, options[name]))]
     )
@@ -158,7 +167,8 @@ export class Definition {
     this.dueIndexes = dueIndexes.filter((name) => options[name] !== undefined)
     this.weightOf = (row) => whole(weight(row))
     this.weightCode = codeOf(weight)
-    this.header = { kind: "Table", built: builtBy(this.indexes, options.weight && this.weightCode), migrations: [] }
+    const built = builtBy(this.keyFingerprint, this.indexes, options.weight && this.weightCode)
+    this.header = { kind: "Table", built, migrations: [] }
   }
 
   /** Whether an entry of a stored header is about an index that this definition would have built in the same way. */
@@ -169,9 +179,15 @@ export class Definition {
     return Object.hasOwn(built, index) && Object.hasOwn(own, index) && built[decisive] === own[decisive]
   }
 
-  /** Whether a stored header lacks the exact fingerprint of an index, as one of an earlier release does. */
-  isRoughIn({ built }: Header): boolean {
-    return Object.keys(this.header.built).some((entry) => entry.startsWith(identityPrefix) && !(entry in built))
+  /** Whether a version with this `key` has made the table of a stored header, or has served it. */
+  hasKeyOf({ built }: Header): boolean {
+    return built[keyFunction] === this.keyFingerprint
+  }
+
+  /** Whether a stored header lacks the exact fingerprint of this key, or that of an index, as one of an earlier release does. */
+  isRoughIn(header: Header): boolean {
+    const isMissing = (entry: string) => entry.startsWith(identityPrefix) && !(entry in header.built)
+    return !this.hasKeyOf(header) || Object.keys(this.header.built).some(isMissing)
   }
 
   /** Throws if there is no index of that name. */

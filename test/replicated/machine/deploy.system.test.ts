@@ -490,6 +490,25 @@ describe("A migration", () => {
     expect(wrong.deploy(Users, none(Users)).do((same) => same).json).toEqual(users(3))
   })
 
+  it("that cannot begin is named, and not a later step of another table", () => {
+    const Both = Schema.Struct({ a: Users, b: Users })
+    const initial = { a: Table.fromIterable(Users, users(1)), b: Table.fromIterable(Users, users(1)) }
+    const step = (name: string, table: `state.${string}`, email: string) =>
+      Migration.rows(name, {
+        table,
+        from,
+        to: Schema.Struct({ email: Schema.NonEmptyString }),
+        convert: () => ({ email }),
+      })
+    const obstacleTo = (...steps: Array<Migration.Migration>) =>
+      new Deployed(Both, initial).do((same) => same).deploy(Both, initial, steps).report.obstacle
+    const broken = step("broken", "state.a", "")
+    expect(obstacleTo(broken, step("fine", "state.b", "x"))).toMatch(/^the migration "broken" of service "S" cannot/)
+    expect(obstacleTo(broken, step("next", "state.a", "x"))).toMatch(
+      /^the migrations "broken", "next" of service "S" cannot begin: .* fails the migration "broken"/,
+    )
+  })
+
   it("of the state renames a table without sending its rows, and leaves other fields alone", () => {
     const [from, to] = [Schema.Struct({ users: Users }), Schema.Struct({ people: Users })]
     const step = Migration.state("people", { from, to, convert: ({ users }) => ({ people: users }) })

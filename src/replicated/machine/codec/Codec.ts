@@ -45,6 +45,8 @@ export interface Context {
   readonly buildsIndexes?: boolean
   /** Hears of each table within a collection or a row. */
   readonly onInnerTable?: ((codec: Codec, rows: Rows) => void) | undefined
+  /** Whether the load decides if new migrations may begin. */
+  readonly beginsSteps?: boolean
   /** Hears of each table of which a load has read a row. */
   readonly onReadable?: ((table: Codec) => void) | undefined
   /** Names the row whose inner tables are being loaded. */

@@ -4,13 +4,22 @@
  * The stored rows are the truth, and this program must show that it fits them. It trusts a stored index only if its function
  * has the same fingerprint, gives the stored keys for a sample of rows, and reads no field that a migration has changed since.
  *
+ * A sample meets other rows after each write. So one row with another key refuses the table only while its `key` is new to it.
+ *
  * @module
  */
 import { Result } from "effect"
 import { knobs } from "../../../internal/knobs.ts"
 import { messageOf } from "../../../internal/messageOf.ts"
 import { NotStorable } from "../../../model/storable/freeze.ts"
-import { type Definition, isNote, unplacedIn, weightFunction, weights } from "../../../model/table/Definition.ts"
+import {
+  type Definition,
+  isNote,
+  keyFunction,
+  unplacedIn,
+  weightFunction,
+  weights,
+} from "../../../model/table/Definition.ts"
 import { compare, type Key } from "../../../model/table/Key.ts"
 import { type Header, lentRows, Row, type Rows, type Stored } from "../../../model/table/Rows.ts"
 import { type Source, TableValue } from "../../../model/table/value.ts"
@@ -30,6 +39,9 @@ const sampledRows = 256
 
 /** The size of later samples of a table in a store. A follower takes one for each read, if much has changed meanwhile. */
 const sampledAgain = 8
+
+/** A count of the rows with other keys ends once they are so many more, or fewer, than the rest. */
+const decisiveLead = 64
 
 /** A sample ends after `sampleMs`, or after two rows that took `slowRowMs`. So does an attempt to build indexes at once. */
 const [sampleMs, slowRowMs] = [20, 1]
@@ -64,11 +76,21 @@ class Sampling {
 
 /** A row is stored under another key than this program gives it. */
 class OtherKey extends NotStorable {
+  readonly own: Key
+
   constructor(own: Key, stored: Key) {
     const cure = `only a Migration.state can change the "key" of a table`
     super(`would have the key ${JSON.stringify(own)}, but a row keeps its key (${cure})`, [stored])
+    this.own = own
   }
 }
+
+const isOtherKey = (decoded: Result.Result<Pair, NotStorable>): decoded is Result.Failure<Pair, OtherKey> =>
+  Result.isFailure(decoded) && decoded.failure instanceof OtherKey
+
+/** Whether a row can tell against the `key` of its table. One that a step has left behind tells only against that step. */
+const showsKey = ({ version }: Row, { migrations }: Header, { beginsSteps }: Context): boolean =>
+  version === migrations.length || beginsSteps === true
 
 /** A function of this program does not end for a row, or that of an index throws. */
 class CodeFault extends NotStorable {}
@@ -248,6 +270,13 @@ export class TableCodec implements Codec {
     return isSame ? row : new Row((decoded ?? row).stored, keys, weight, version)
   }
 
+  /** A draft which says that this program's `key` has served the rows. */
+  withKeyNoted(rows: Rows): Rows {
+    const { header } = rows
+    if (this.definition.hasKeyOf(header)) return rows.draft()
+    return rows.draft({ ...header, built: { ...header.built, [keyFunction]: this.definition.keyFingerprint } })
+  }
+
   /** The rows once all of them are renewed. */
   completed(rows: Rows): Rows {
     return rows.draft({ ...rows.header, built: this.definition.header.built })
@@ -301,12 +330,14 @@ export class TableCodec implements Codec {
       seen === undefined
         ? this.definition.agreesWith(header, name)
         : header.built[name] === fieldOf(seen.header.built, name)
-    const found = new Set(Object.keys(header.built).filter((name) => !isTrusted(name)))
+    const found = new Set(Object.keys(header.built).filter((name) => name !== keyFunction && !isTrusted(name)))
+    let verdict: boolean | undefined
+    const hasOtherKeys = () => verdict ??= this.hasOtherKeys(rows, context)
     if (this.hasOtherWeights(rows)) found.add(weights)
     let left = sampledRows
     const compareRow = (key: Key, row: Row) => {
       const decoded = this.decode(key, row, header, context)
-      if (Result.isFailure(decoded) && decoded.failure instanceof OtherKey) throw decoded.failure
+      if (isOtherKey(decoded) && showsKey(row, header, context) && hasOtherKeys()) throw decoded.failure
       if (Result.isSuccess(decoded)) context.onReadable?.(this)
       const value = Result.getOrUndefined(decoded)?.value
       const position = this.placement.of(row, value, header, context, this.stepsFor(key, row, context))
@@ -328,6 +359,20 @@ export class TableCodec implements Codec {
     if (rows.ifNear(seen) === undefined) rows.contents.sample(count, look, isOver)
     else rows.visitDifferences(seen, look, isOver)
     return found
+  }
+
+  /** Whether a row with another key stands for its table. If the text of `key` is the same, a helper may still have changed. */
+  private hasOtherKeys({ contents, header }: Rows, context: Context): boolean {
+    if (!this.definition.hasKeyOf(header)) return true
+    const limits = this.limitsIn(context)
+    let lead = 0
+    contents.sample(sampledRows, (key, row) => {
+      if (row === undefined || Math.abs(lead) >= (limits.hasOverruns ? 1 : decisiveLead)) return
+      const differs = showsKey(row, header, context) &&
+        isOtherKey(limits.stepByStep(() => this.decode(key, row, header, context)))
+      lead += differs ? 1 : -1
+    })
+    return lead > 0
   }
 
   /** Whether another function has given the weights. Older versions of Synod noted none, but the default gives each row 1. */

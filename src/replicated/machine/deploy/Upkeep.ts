@@ -87,7 +87,7 @@ class Backfill {
     )
   }
 
-  /** If a table only lacks the exact fingerprints of its indexes, it gets those at once. */
+  /** If a table only lacks the exact fingerprints of its key and indexes, it gets those at once. */
   private tablesBehind(state: StoredState): StoredState["tables"] {
     return state.tables.filter((table) =>
       !this.finished.has(table.codec) &&
@@ -107,7 +107,7 @@ class Backfill {
   private slice(rows: Rows, codec: TableCodec, context: Context): Rows {
     const { allowance, allowance: { permits }, beginSlice } = this.resources
     const { done, last } = this.cursors.get(codec) ?? { last: undefined, done: 0 }
-    const draft = rows.draft()
+    const draft = codec.withKeyNoted(rows)
     const isOver = beginSlice()
     let count = 0
     let converted = 0

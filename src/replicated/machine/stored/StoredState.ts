@@ -78,6 +78,13 @@ const cureOfStep =
   "Its data here is unchanged. Correct the step, or take only this service back to the version before. " +
   "With several partitions, go back only in the partitions that report this, because the others may have migrated"
 
+/** The steps that may have changed a table, or all if none has. Before a step of the state, the table may have had any name. */
+const stepsOf = ({ name }: TableCodec, steps: ReadonlyArray<Migration>): ReadonlyArray<Migration> => {
+  const lastOfState = steps.findLastIndex(({ table }) => table === undefined)
+  const own = steps.filter(({ table }, at) => at <= lastOfState || table === name)
+  return own.length === 0 ? steps : own
+}
+
 /** A stored state, as one program sees it. */
 export class StoredState extends State implements Data {
   readonly stored: Stored | undefined
@@ -158,36 +165,43 @@ export class StoredState extends State implements Data {
    * the range of its partition, if there are several.
    */
   migrated(meter: Meter = new Meter(), own?: Range): StoredState {
-    const { migrations, name: service, placement } = this.service
-    const refused = (name: string, fault: string) => {
-      const same = this.withData(this)
-      same.loaded = {
-        why: `the migration "${name}" of service "${service}" cannot begin: ${fault}. ${cureOfStep}`,
-        isLasting: true,
-      }
-      return same
-    }
-    let { stored } = this
-    let view: Pair | undefined
-    const last = this.pending.at(-1)
-    if (stored === undefined || last === undefined) return this
-    const original = stored
-    const lastOfState = this.pending.findLast(({ table }) => table === undefined)
-    for (const migration of this.pending) {
-      try {
-        const before: Stored = stored
+    const { pending, service: { migrations, placement }, stored: original } = this
+    if (original === undefined || pending.length === 0) return this
+    const ofState = pending.filter(({ table }) => table === undefined)
+    let stored = original
+    // The steps that may be the cause if the present check fails.
+    let suspects = pending
+    try {
+      for (const migration of pending) {
+        const before = stored
+        suspects = [migration]
         stored = this.underLimit(
           `"${migration.name}"`,
           () => migrations.begin(migration, before, (part) => meter.load(part)),
         )
         if (migration.table === undefined) meter.add(stored, before)
-        if (migration === lastOfState && own && placement) checkOwned(stored, original, placement, own)
-        if (migration === last) view = this.checkedView(stored)
-      } catch (error) {
-        return refused(migration.name, faultOf(error))
+        suspects = ofState
+        if (migration === ofState.at(-1) && own && placement) checkOwned(stored, original, placement, own)
       }
+      suspects = pending
+      const view = this.checkedView(stored, (table) => suspects = stepsOf(table, pending))
+      return new StoredState(this.service, { stored, migrations: migrations.names }, this.reader, view)
+    } catch (error) {
+      return this.refusing(suspects, faultOf(error))
     }
-    return new StoredState(this.service, { stored, migrations: migrations.names }, this.reader, view)
+  }
+
+  /** This state, with the reason why these steps cannot begin. */
+  private refusing(steps: ReadonlyArray<Migration>, fault: string): StoredState {
+    const same = this.withData(this)
+    const names = `${steps.length === 1 ? "migration" : "migrations"} ${
+      steps.map(({ name }) => `"${name}"`).join(", ")
+    }`
+    same.loaded = {
+      why: `the ${names} of service "${this.service.name}" cannot begin: ${fault}. ${cureOfStep}`,
+      isLasting: true,
+    }
+    return same
   }
 
   /** The tables that have a place of their own, with the rows as this program would store them. */
@@ -286,14 +300,17 @@ export class StoredState extends State implements Data {
     return limits === undefined ? run() : limits.load({ code: "its Schema", bytes: () => bytesOf(stored), run })
   }
 
-  /** Loads a migrated state. Throws if this program cannot read it, or any row of one of its tables. */
-  private checkedView(stored: Stored): Pair {
+  /** Loads a migrated state. Throws if this program cannot read it, or any row of one of its tables. `onCheck` hears which is next. */
+  private checkedView(stored: Stored, onCheck: (table: TableCodec) => void): Pair {
     // Converting a row may be slow, so the sample of the load counts too.
     const readable = new Set<Codec>()
-    const value = this.valueOfStored(stored, undefined, { ...this.reader, onReadable: (table) => readable.add(table) })
+    const onReadable = (table: Codec) => readable.add(table)
+    const value = this.valueOfStored(stored, undefined, { ...this.reader, beginsSteps: true, onReadable })
     for (const { codec, path } of this.service.codecs().tables) {
       const rows = partAt(stored, path)
-      if (isRows(rows, "Table") && !readable.has(codec)) codec.checkSample(rows, this.reader)
+      if (!isRows(rows, "Table") || readable.has(codec)) continue
+      onCheck(codec)
+      codec.checkSample(rows, this.reader)
     }
     return { stored, value }
   }
