@@ -159,11 +159,26 @@ const shelve = (channels: Channels, letter: Letter, text: string): Channels => {
 
 type Accepted = readonly [channels: Channels, holds: ReadonlyArray<Hold>]
 
-/** Puts a whole message into its lane. Without room there, its last letter does not count. */
-const complete = (type: string, channels: Channels, letter: Letter, end: string, nowMs: number): Accepted => {
+/** The end of the channels that takes letters. */
+export interface Recipient {
+  /** The type of the senders. */
+  readonly type: string
+  /** Whether a message may enter the bucket to which its sender has routed it. */
+  readonly expects: (entry: Outbox.Entry, bucket: number) => boolean
+}
+
+/** Puts a whole message into its lane. If it is not expected, or has no room there, its last letter does not count. */
+const complete = (
+  { expects, type }: Recipient,
+  channels: Channels,
+  letter: Letter,
+  end: string,
+  nowMs: number,
+): Accepted => {
   const shelved = Array.from(Table.range(channels.letters, shelfOf(letter)), ({ text }) => text)
   const sent = decodeEntry(shelved.join("") + end)
   invariant(sent.kind === "message", "letters have brought something other than a message")
+  if (!expects(sent, letter.target)) return [channels, []]
   const draft = { ...sent, lane: sent.lane + Outbox.received, bucket: letter.target }
   const kept = Holds.admit(type, channels.outbox, draft)
   if (kept === undefined) return [channels, []]
@@ -174,11 +189,11 @@ const complete = (type: string, channels: Channels, letter: Letter, end: string,
   }, kept.holds]
 }
 
-const acceptOne = (type: string, channels: Channels, letter: Letter, { nowMs }: Now): Accepted => {
+const acceptOne = (recipient: Recipient, channels: Channels, letter: Letter, { nowMs }: Now): Accepted => {
   const last = receivedOn(channels, letter)
   if (letter.number !== last.number + 1) return [channels, []]
   const text = last.partial + letter.text
-  if (letter.isLast) return complete(type, channels, letter, text, nowMs)
+  if (letter.isLast) return complete(recipient, channels, letter, text, nowMs)
   const isShort = text.length < maxPartialPieces * knobs.maxLetterLength
   return [isShort ? counted(channels, letter, text) : shelve(channels, letter, text), []]
 }
@@ -190,7 +205,7 @@ const withHolds = ({ number, source, target }: Counter, holds: ReadonlyArray<Hol
 
 /** Takes the letters for its own buckets. Returns a receipt for each of their channels. */
 export const accept = (
-  type: string,
+  recipient: Recipient,
   before: Channels,
   letters: ReadonlyArray<Letter>,
   own: Range,
@@ -199,7 +214,11 @@ export const accept = (
   const owned = letters.filter(({ target }) => contains(own, target))
   const byChannel = Object.values(Arr.groupBy(owned, ({ source, target }) => `${source} ${target}`))
   return Arr.mapAccum(byChannel, before, (channels, letters) => {
-    const [after, holds] = Arr.mapAccum(letters, channels, (channels, letter) => acceptOne(type, channels, letter, now))
+    const [after, holds] = Arr.mapAccum(
+      letters,
+      channels,
+      (channels, letter) => acceptOne(recipient, channels, letter, now),
+    )
     return [after, withHolds(receivedOn(after, letters[0]), holds.flat())]
   })
 }

@@ -181,6 +181,7 @@ export const Outbox = Table.schema(Entry, {
   key: keyOf,
   indexes: {
     faulty: ({ fault }) => fault === undefined ? null : true,
+    received: ({ bucket, service }) => bucket === undefined ? null : service,
     jobStates: ({ procedure, progress }) => progress && placeOf(procedure, progress),
     jobRounds: ({ actor, procedure, progress }) => progress && turnOf(procedure, actor, progress),
     jobOrigins: (job) => job.progress && turnOfOrigin(job.procedure, originOfJob(job), job.progress),

@@ -189,11 +189,16 @@ export class Type {
     return this.contract.keys.fromParts(typeof key === "object" ? key : [key])
   }
 
+  /** The bucket of a message's receiver; `undefined` for any other entry, or if this version lacks the receiver. */
+  targetOf({ kind, payload, service }: Draft): number | undefined {
+    return kind === "message" ? this.receivers.get(service)?.bucketOf(JSON.parse(payload).key) : undefined
+  }
+
   /** The channel of a message for another partition. Partitions never merge, so all later ones of its lane take it too. */
-  channelOf({ actor, kind, payload, service }: Draft, own: Range): Channel | undefined {
-    const target = kind === "message" ? this.receivers.get(service)?.bucketOf(JSON.parse(payload).key) : undefined
+  channelOf(draft: Draft, own: Range): Channel | undefined {
+    const target = this.targetOf(draft)
     if (target === undefined || contains(own, target)) return undefined
-    return { source: this.contract.bucketOf(JSON.parse(actor)), target }
+    return { source: this.contract.bucketOf(JSON.parse(draft.actor)), target }
   }
 
   /** The caller that an entry keeps, as JSON. `hasMiddleware` says whether the entry's procedure has any. */

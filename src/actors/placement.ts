@@ -3,13 +3,13 @@
  *
  * @module
  */
-import { Array as Arr, Iterable, Result, Schema } from "effect"
+import { Array as Arr, Result, Schema } from "effect"
 import { type Fields, pickedBy } from "../internal/functionText.ts"
 import { violated } from "../internal/invariant.ts"
 import { once } from "../internal/memoize.ts"
 import type { ActorKey, Field } from "../model/ActorKey.ts"
 import { partAt } from "../model/storable/Storable.ts"
-import type { Key, Part } from "../model/table/Key.ts"
+import { type Key, type Part, spanOf } from "../model/table/Key.ts"
 import type { Stored } from "../model/table/Rows.ts"
 import {
   fingerprintOfFields,
@@ -72,18 +72,23 @@ const pinningOf = ({ keys, name, partitionKey }: Contract): Pick<Placement, "cod
   }
 }
 
-/** Beyond this, a look at all waiting entries would stall the node. */
-const maxScannedEntries = 10_000
+/** The counters of a channel belong to its two buckets, whichever actors live there. They go on under any partition key. */
+const isOfCounters = ([table, inner]: ReadonlyArray<string>): boolean =>
+  table === "system" && (inner === "sent" || inner === "received")
 
-/** A letter may be a piece of any message, so each counts. */
-const mayHaveRouted = (receiver: string, state: Stored | undefined): boolean => {
+function* routedTo(sender: string, receiver: string, state: Stored | undefined): Generator<string> {
+  const messages = `the messages from "${sender}"`
   const letters = partAt(state, ["system", "letters"])
   const outbox = partAt(state, ["system", "outbox"])
-  if (isRows(letters, "Table") && letters.size > 0) return true
-  if (!isRows(outbox, "Table")) return false
-  const isReceived = (entry: Stored) =>
-    partAt(entry, ["service"]) === receiver && partAt(entry, ["bucket"]) !== undefined
-  return outbox.size > maxScannedEntries || Iterable.some(outbox.entries(), ([, row]) => isReceived(row.stored))
+  // A letter may be a piece of any message, so each counts.
+  if (isRows(letters, "Table") && letters.size > 0) {
+    yield `${messages} that wait for other partitions, until they have arrived`
+  }
+  if (!isRows(outbox, "Table") || outbox.size === 0) return
+  if (!Object.hasOwn(outbox.header.built, "received")) yield `${messages}, until their index is built`
+  else if (outbox.contents.first(spanOf({ index: "received", equals: receiver })) !== undefined) {
+    yield `${messages} that have come from other partitions, until they are handled or discarded (see synod messages list)`
+  }
 }
 
 /** What a state stores for the shape of its keys, once it has marks of deleted actors. */
@@ -123,7 +128,8 @@ export const placementOf = (contract: Contract, receivers: ReadonlyMap<string, C
     },
     bucketOfRow: ([table, inner], key, row) => table === "system" ? ofSystem(inner, partsOf(key), row) : ofOwnRow(key),
     bucketAt: ([table], key) => table === "system" ? undefined : ofOwnRow(key),
-    mayHaveRouted: (receiver, state) => receivers.has(receiver) && mayHaveRouted(receiver, state),
+    followsKey: (path) => !isOfCounters(path),
+    routedTo: (receiver, state) => receivers.has(receiver) ? [...routedTo(contract.name, receiver, state)] : [],
     counted: { actors: ["actors"], outgoingMessages: ["system", "letters"] },
     sampleKeys: (state) => {
       const [actors, found] = [partAt(state, ["actors"]), madeUpKeys(keys)]

@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { Result } from "effect"
 import type * as RpcGroup from "effect/rpc/RpcGroup"
 import type { ActorKey } from "../model/ActorKey.ts"
 import { contains } from "../model/Partition.ts"
@@ -74,6 +75,17 @@ const retryIfReadable = (
 const isAnotherTimer = (entry: Entry, fingerprint: number | undefined, call: Call): boolean =>
   fingerprint !== undefined && fingerprint !== fingerprintOf(entry) && !isReplayed(call)
 
+/**
+ * This partition may have given up a key by which another one still routes. Such a message stays with its sender, and binds the
+ * key there. Here it would bind nothing, and be in the wrong place once all have agreed on the new key.
+ */
+const recipientOf = (type: Type, { whyUnplaced }: Call): Channels.Recipient => ({
+  type: type.contract.name,
+  expects: (entry, bucket) =>
+    whyUnplaced?.(entry.service) === undefined ||
+    Result.getOrUndefined(Result.try(() => type.targetOf(entry))) === bucket,
+})
+
 export const handlersOf = (type: Type, receivers: Receivers): Handlers<Procedures, State, never> => {
   return {
     ...Jobs.handlersOf(type),
@@ -113,7 +125,7 @@ export const handlersOf = (type: Type, receivers: Receivers): Handlers<Procedure
     *"~letters.Accept"(state, { letters }, call) {
       if (call.partition?.mode !== "serving") return [state, []]
       const now = yield* nowOf(call)
-      const [channels, received] = Channels.accept(type.contract.name, state.system, letters, call.partition, now)
+      const [channels, received] = Channels.accept(recipientOf(type, call), state.system, letters, call.partition, now)
       return [withSystem(state, channels), received]
     },
     *"~letters.Held"(state, { after, range }) {

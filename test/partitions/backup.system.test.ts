@@ -242,7 +242,7 @@ scenario("followers and preflight cover all partitions, or say that they do not"
     expect(yield* preflight([], ...source)).toMatch(/^Checked partition 0, .*\nChecked partition 1, .*\n.*\nexit 0$/)
     // No sample has this key, since it is younger than the split.
     expect(yield* preflight([fourth], ...source)).toMatch(
-      /FAILS.*another partitionKey.*exit 1/s,
+      /FAILS.*another partitionKey.*bound by the rows of Purse\.actors.*exit 1/s,
     )
   }
   expect(yield* preflight(["Ann"], "--from", set)).toMatch(/FAILS.*another partitionKey/)

@@ -34,7 +34,13 @@ const post = (channels: Channels.Channels, procedure: string, times = 1) => {
 }
 
 const deliver = (sender: Channels.Channels, receiver: Channels.Channels, count = Infinity) =>
-  Channels.accept("Room", receiver, [...Table.range(sender.letters, {})].slice(0, count), all, now)[0]
+  Channels.accept(
+    { type: "Room", expects: () => true },
+    receiver,
+    [...Table.range(sender.letters, {})].slice(0, count),
+    all,
+    now,
+  )[0]
 
 it("every message that is still whole arrives once, and so does the next one", () => {
   const messages = [{ name: "A", from: 0, to: 3 }, { name: "b", from: 3, to: 4 }, { name: "C", from: 4, to: 7 }]

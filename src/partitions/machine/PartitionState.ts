@@ -22,7 +22,7 @@ import { whyIdle } from "../names.ts"
 import type { Samples, State } from "../state.ts"
 import { checkPlacement } from "./checkPlacement.ts"
 import { effectsOf } from "./effects.ts"
-import { mayBeDoubled, mayReplace, misplacementOf, type Records, sampleOf } from "./fit.ts"
+import { mayBeDoubled, mayReplace, misplacementOf, type Records, sampleOf, withBindings } from "./fit.ts"
 
 const pause = (why: string): Obstacle => ({ why, isLasting: false, isPause: true })
 
@@ -144,7 +144,7 @@ export class PartitionState implements Ownership {
     return Array.from(machine.services.values()).flatMap(({ service }) => {
       if (mayReplace(service, samples, machine, machine.records)) return [unconfirmed(service)]
       const why = this.whyUnplaced(service)
-      if (why !== undefined) return [why]
+      if (why !== undefined) return [withBindings(why, service, samples, machine)]
       return mayBeDoubled(service, samples) ? [doubled(service)] : []
     })
   }
@@ -168,7 +168,9 @@ export class PartitionState implements Ownership {
   *inspect(machine: Installed, service: Compiled): Work<ReadonlyArray<Misfit>> {
     const { acceptable, misplacement, problem, strays } = yield* checkPlacement(machine, this, service)
     const refusal = problem ?? misplacement
-    if (refusal !== undefined) return [{ fails: true, text: refusal }]
+    if (refusal !== undefined) {
+      return [{ fails: true, text: withBindings(refusal, service, this.state.samples, machine) }]
+    }
     return strays.map((text) => ({ fails: acceptable !== undefined, text }))
   }
 

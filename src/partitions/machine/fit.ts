@@ -5,8 +5,7 @@
  */
 import { Result } from "effect"
 import { pickedFromKeyBy } from "../../internal/functionText.ts"
-import type { Stored } from "../../model/table/Rows.ts"
-import type { Machine } from "../../replicated/machine/Ownership.ts"
+import type { Installed, Machine } from "../../replicated/machine/Ownership.ts"
 import type { Compiled } from "../../replicated/machine/service/Procedure.ts"
 import { tablesWithin } from "../../replicated/machine/stored/moves.ts"
 import { fingerprintOfFields, type Identity } from "../../replicated/machine/service/Placement.ts"
@@ -31,14 +30,30 @@ export const sampleOf = ({ name }: Placed, samples: Samples): Sample | undefined
 /** The data of all services, also of those that this node lacks. */
 export type Records = ReadonlyMap<string, { readonly data: Data }>
 
-const hasRows = (stored: Stored | undefined): boolean => tablesWithin(stored).some(({ rows }) => rows.size > 0)
+const untilExpired = "until an hour after the last such call"
 
-/** Whether anything in a partition may depend on the partition key of a service: rows, a transaction, or messages on their way to it. */
-export const isBound = (name: string, { services, transactions }: Machine, records: Records): boolean =>
-  hasRows(records.get(name)?.data.stored) || transactions.open.values().some((open) => open.hasUsed(name)) ||
-  records.entries().some(([sender, { data }]) =>
-    services.get(sender)?.service.placement?.mayHaveRouted(name, data.stored)
-  )
+/**
+ * Describes all in a partition that may depend on the partition key of a service, and what ends that. Sessions do not, since
+ * a client repeats a call at the partition that it asked first. A call with an idempotency key goes to its actor's owner.
+ */
+function* bindingsOf({ name, placement }: Placed, machine: Machine, records: Records): Generator<string> {
+  const { idempotencyCache, nowMs, services, transactions } = machine
+  for (const { path, rows } of tablesWithin(records.get(name)?.data.stored)) {
+    if (rows.size === 0 || placement?.followsKey(path) === false) continue
+    yield `the rows of ${[name, ...path].join(".")}, until they are gone`
+  }
+  if (transactions.open.values().some((open) => open.hasUsed(name))) yield "an open transaction, until it ends"
+  for (const [sender, { data }] of records) {
+    const ofSender = services.get(sender)?.service.placement
+    if (ofSender !== undefined) yield* ofSender.routedTo(name, data.stored)
+  }
+  if (idempotencyCache.hasAnswerOf(name, nowMs)) {
+    yield `its answers to calls with an idempotency key or a primaryKey, ${untilExpired}`
+  }
+  if (idempotencyCache.hasAnswerOf(undefined, nowMs)) {
+    yield `the answers that an earlier release of Synod has remembered by key for any service, ${untilExpired}`
+  }
+}
 
 /** Whether a version gives a service another partition key than a partition has noted, and one that can be trusted. */
 export const hasOtherKey = (service: Placed, samples: Samples): boolean =>
@@ -48,7 +63,15 @@ export const hasOtherKey = (service: Placed, samples: Samples): boolean =>
 /** Whether that key may take the place of the noted one. Nothing has been placed by a key that is still tentative. */
 export const mayReplace = (service: Placed, samples: Samples, machine: Machine, records: Records): boolean =>
   hasOtherKey(service, samples) &&
-  (sampleOf(service, samples)?.isTentative === true || !isBound(service.name, machine, records))
+  (sampleOf(service, samples)?.isTentative === true || bindingsOf(service, machine, records).next().done === true)
+
+/** A refusal, with what keeps this version's key from taking the place of the noted one. */
+export const withBindings = (why: string, service: Placed, samples: Samples, machine: Installed): string => {
+  const bindings = hasOtherKey(service, samples) ? [...bindingsOf(service, machine, machine.records)] : []
+  return bindings.length === 0
+    ? why
+    : `${why}. In this partition, the earlier key is bound by ${bindings.join("; by ")}`
+}
 
 const isKnown = ({ exact, fingerprint }: Identity, sample: Sample): boolean => {
   if (sample.fingerprint === fingerprint || sample.accepted?.includes(exact) === true) return true
@@ -57,8 +80,9 @@ const isKnown = ({ exact, fingerprint }: Identity, sample: Sample): boolean => {
 }
 
 const changed = (name: string, { source = "left out" }: Sample): string =>
-  `this version gives "${name}" another partitionKey, or changes a function or constant that it uses. That cannot change ` +
-  `after a split. The data is kept: go back to the earlier helpers, tables and compiler, and to the partitionKey that was ${
+  `this version gives "${name}" another partitionKey, or changes a function or constant that it uses. After a split, that ` +
+  "can change only while nothing binds the earlier key; preflight and synod status name what does. " +
+  `The data is kept: go back to the earlier helpers, tables and compiler, and to the partitionKey that was ${
     source.replace(/ {2,}/g, " ")
   }`
 

@@ -24,7 +24,7 @@ const warnerOf = (type: string, to: Partition): (wereRefused: boolean) => Effect
     warnAtMs = nowMs + reminderMs
     yield* Effect.logWarning(
       `partition ${to.number} has no room for some messages from the actors "${type}", so they wait here; ` +
-        '"synod messages list" shows what is stuck there',
+        '"synod messages list" shows what is stuck there. They also wait while its nodes give their receivers another partitionKey',
     )
   })
 }

@@ -316,7 +316,7 @@ export abstract class Evaluator extends MachineState {
     const isAtLeader = isOnlyAtLeader(this, entry)
     for (const key of isAtLeader ? [...fresh, ...aliasesOf(this, entry, fresh)] : fresh) {
       const { exit, length } = isAtLeader ? this.idempotencyCache.fitting(key, kept, this.limits) : kept
-      this.write({ _tag: "Remembered", key, exit, length })
+      this.write({ _tag: "Remembered", key: isAtLeader ? { ...key, service: entry.service } : key, exit, length })
     }
     return this.keepAnswer(entry, kept)
   }

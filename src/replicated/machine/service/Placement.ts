@@ -65,8 +65,10 @@ export interface Placement {
   readonly mindsOrder: (keys: ReadonlyArray<string>) => boolean
   /** Why the function no longer leads to the bucket of this key; `undefined` if it does. */
   readonly driftOf: (key: string) => string | undefined
-  /** Whether this state may hold a message that has been routed by the partition key of a service. */
-  readonly mayHaveRouted: (receiver: string, state: Stored | undefined) => boolean
+  /** Whether the rows of a table would be in the wrong place under another partition key. */
+  readonly followsKey: (path: ReadonlyArray<string>) => boolean
+  /** Describes the messages in this state that may have been routed by the partition key of a service. */
+  readonly routedTo: (receiver: string, state: Stored | undefined) => ReadonlyArray<string>
   /** The places of the tables with its actors, and with their messages for other partitions. A status shows their sizes. */
   readonly counted: Record<"actors" | "outgoingMessages", ReadonlyArray<string>>
   /** Some keys of this state, and some made-up ones. */

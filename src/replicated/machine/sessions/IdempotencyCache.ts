@@ -42,6 +42,8 @@ const keyFields = {
   caller: Schema.optionalKey(Schema.Struct({ shared: Schema.String, values: Values, form: Schema.String })),
   /** Set if only older versions of Synod look for this name. A log of commands has no such keys. */
   isAlias: Schema.optionalKey(Schema.Boolean),
+  /** The service that has answered. Older versions of Synod drop it, and a log of commands never has it. */
+  service: Schema.optionalKey(Schema.String),
 }
 
 /** The key of a call. Its name and its payload are digests, so they are short, and the log does not show what a client chose. */
@@ -111,6 +113,8 @@ export class IdempotencyCache {
   private length = 0
   private guestsLength = 0
   private byGuest = new Map<string, number>()
+  /** When the latest answer of each service expires. `undefined` stands for the answers that name none. */
+  private untilMsByService = new Map<string | undefined, number>()
 
   /** A copy that can change by itself. It shares the rows, however many they are. */
   copy(): IdempotencyCache {
@@ -122,6 +126,7 @@ export class IdempotencyCache {
     copy.length = this.length
     copy.guestsLength = this.guestsLength
     copy.byGuest = new Map(this.byGuest)
+    copy.untilMsByService = new Map(this.untilMsByService)
     return copy
   }
 
@@ -162,6 +167,12 @@ export class IdempotencyCache {
 
   knows({ name }: Key, nowMs: number): boolean {
     return this.answerTo(name, nowMs) !== undefined
+  }
+
+  /** Whether it remembers an answer of a service, or with `undefined`, one that names no service. */
+  hasAnswerOf(service: string | undefined, nowMs: number): boolean {
+    const untilMs = this.untilMsByService.get(service)
+    return untilMs !== undefined && untilMs > nowMs
   }
 
   /** Whether a name is in use, if only as an alias. */
@@ -265,6 +276,7 @@ export class IdempotencyCache {
     this.byName.set(row.name, row)
     if (row.caller !== undefined) this.byCaller.set(positionOf(row.caller, row.name), row)
     if (hasUnknownCaller(row)) this.unknownCallers++
+    this.untilMsByService.set(row.service, row.untilMs)
     this.queue = Log.append(this.queue, row)
     this.count(row, row.length)
   }
