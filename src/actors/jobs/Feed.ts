@@ -47,8 +47,8 @@ export class Feed {
   /** The latest warning, and whether it has said that it waits for an upgrade. */
   private warning: string | undefined
   private hasMetOlder = false
-  /** Since when the cluster has refused its live query. */
-  private refusedMs: number | undefined
+  /** When the leases that it knows of end. Set while the cluster refuses its live query. */
+  private leasesEndMs: number | undefined
 
   constructor(type: string, local: Owner["client"], owner: Owner) {
     this.type = type
@@ -58,13 +58,14 @@ export class Feed {
 
   hear(demand: Demand): void {
     this.heard = this.demand = demand
-    this.refusedMs = undefined
+    this.leasesEndMs = undefined
   }
 
   /** The live query has ended. If its type is not served, the attempts that it has shown may go on until their leases end. */
   lose(cause: Cause.Cause<unknown>, nowMs: number): void {
     const error = Cause.squash(cause)
-    const mayGoOn = error instanceof Unavailable && error.isRefused && nowMs < (this.refusedMs ??= nowMs) + leaseMs
+    const mayGoOn = error instanceof Unavailable && error.isRefused &&
+      nowMs < (this.leasesEndMs ??= nowMs + leaseMs + (this.heard.extensionMs ?? 0))
     this.heard = this.demand = mayGoOn ? { ...noDemand, running: this.heard.running } : noDemand
   }
 

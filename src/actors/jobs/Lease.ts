@@ -22,6 +22,8 @@ const lateReportMs = 300_000
 /** The part of an extension that a worker counts on. The service's time may run faster than its clock. */
 const trustedShare = 0.9
 
+const trustedMsWith = (extensionMs = 0): number => trustedMs + trustedShare * extensionMs
+
 /** Reaches the jobs of a type of actor in whichever partition has them. */
 export interface Owner {
   readonly client: Effect.Success<Source["client"]>
@@ -38,15 +40,15 @@ const untilAnswered = <A, E>(call: Effect.Effect<A, E>): Effect.Effect<A> =>
 
 export class Lease {
   private readonly held: Held
-  private readonly trustedMs: number
+  private trustedMs: number
   private readonly owner: Owner
   private readonly clock: Clock.Clock
   /** When the last call that granted it was sent, by the monotonic clock. */
   private grantedMs: number
 
-  constructor({ extensionMs = 0, held }: Claimed, owner: Owner, clock: Clock.Clock, grantedMs: number) {
+  constructor({ extensionMs, held }: Claimed, owner: Owner, clock: Clock.Clock, grantedMs: number) {
     this.held = held
-    this.trustedMs = trustedMs + trustedShare * extensionMs
+    this.trustedMs = trustedMsWith(extensionMs)
     this.owner = owner
     this.clock = clock
     this.grantedMs = grantedMs
@@ -119,17 +121,18 @@ export class Lease {
     const renew = Effect.suspend(() => {
       const sentMs = monotonicMs(this.clock)
       const renewed = this.owner.client._renew({ ...this.held, isAlone: true })
-      return Effect.map(renewed, (isHeld) => ({ isHeld, sentMs }))
+      return Effect.map(renewed, (renewal) => ({ ...renewal, sentMs }))
     }).pipe(untilAnswered)
     return Effect.gen({ self: this }, function* () {
       while (true) {
         yield* Effect.sleep(Math.max(0, this.grantedMs + renewalMs - monotonicMs(this.clock)))
         const answer = this.leftMs > 0 ? yield* Effect.timeoutOption(renew, this.leftMs) : Option.none()
         if (Option.isNone(answer)) return "expired"
-        if (!answer.value.isHeld) return "withdrawn"
+        if (!answer.value.mayGoOn) return "withdrawn"
         const nowMs = monotonicMs(this.clock)
         intake.renewed(nowMs - this.grantedMs - renewalMs, nowMs)
         this.grantedMs = answer.value.sentMs
+        this.trustedMs = trustedMsWith(answer.value.extensionMs)
       }
     })
   }

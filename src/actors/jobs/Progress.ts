@@ -28,6 +28,10 @@ export const Lease = Schema.Struct({
 })
 export type Lease = typeof Lease.Type
 
+/** The extension of a lease, as fields to spread. */
+export const extensionOf = (lease: Lease | undefined): Pick<Lease, "extensionMs"> =>
+  lease?.extensionMs === undefined ? {} : { extensionMs: lease.extensionMs }
+
 export const Stage = Schema.Union([
   /** It waits for a worker. */
   Schema.TaggedStruct("Ready", {}),

@@ -15,9 +15,9 @@ import * as Outbox from "../Outbox.ts"
 import { type State, type System, type Type, withSystem } from "../Type.ts"
 import * as Legacy from "./legacy.ts"
 import * as Lifecycle from "./lifecycle.ts"
-import { fullClaimLength, maxInlineLength, maxJobsPerCall, pieceLength } from "./limits.ts"
+import { deployExtensionMs, fullClaimLength, maxInlineLength, maxJobsPerCall, pieceLength } from "./limits.ts"
 import type { Claim, Claimed, Demand, Held, Procedures } from "./procedures.ts"
-import { ageAbove, leaseOf } from "./Progress.ts"
+import { ageAbove, extensionOf, type Lease, leaseOf } from "./Progress.ts"
 import {
   afterSearch,
   demandOf,
@@ -89,18 +89,27 @@ const roomFor = (
   return isElsewhere ? 0 : Math.min(count, concurrency - demand.running + ended.filter(isLeased).length)
 }
 
+/**
+ * No lease can be renewed while its type waits for a migration, so it is extended before that. An extension never shrinks, since
+ * its worker might not hear of that. A node's own attempts get none: if it were killed, they would keep all other nodes from jobs.
+ */
+const outlastingDeploy = (lease: Lease, { service }: Outbox.Job, call: Call): Lease =>
+  lease.node === null && call.expectsMigration?.(service) === true
+    ? { ...lease, extensionMs: Math.max(lease.extensionMs ?? 0, deployExtensionMs) }
+    : lease
+
 function* beginAttempt(outbox: Outbox, job: Lifecycle.Begun, { node, wants }: Claim, call: Call) {
   const { id, payload, progress: { aloneMs, attempts, cancellation, history = null, renewals } } = job
   const ticket = yield* freshId
-  const extension = Lifecycle.extensionFor(job, call.longestRunMs)
-  const lease = {
+  const granted = {
     ticket,
     partition: partitionOf(call),
     node,
     renewals: 0,
     isAlone: wants === "suspect alone",
-    ...extension,
+    ...Lifecycle.extensionFor(job, call.longestRunMs),
   }
+  const lease = outlastingDeploy(granted, job, call)
   const running = Lifecycle.leased(Lifecycle.changed(job, { attempts: attempts + 1 }), lease, yield* nowOf(call))
   const { restoreIndex } = call
   const held = { entry: Outbox.keyOf(job), id, ticket, ...restoreIndex !== undefined && { restoreIndex } }
@@ -114,7 +123,7 @@ function* beginAttempt(outbox: Outbox, job: Lifecycle.Begun, { node, wants }: Cl
     ...job.version !== undefined && { version: job.version },
     history,
     hasNext: Outbox.hasNext(Table.unlocked(outbox), job),
-    ...extension,
+    ...extensionOf(lease),
     ...aloneMs !== undefined && renewals !== undefined && { suspect: { aloneMs, ageMs: ageAbove(renewals) } },
   }
   return { outbox: Table.set(outbox, running), claimed }
@@ -210,9 +219,11 @@ export const handlersOf = (type: Type): Handlers<Procedures, State, never> => {
     },
     *_renew(state, { isAlone, ...held }, call) {
       const leased = leasedAt(state, held, call)
-      if (leased === undefined) return [state, false]
-      const job = Lifecycle.renewed(leased.job, leased.lease, isAlone, partitionOf(call), yield* nowOf(call))
-      return [withSystem(state, { outbox: Table.set(state.system.outbox, job) }), leased.mayGoOn]
+      if (leased === undefined) return [state, { mayGoOn: false }]
+      const lease = outlastingDeploy(leased.lease, leased.job, call)
+      const job = Lifecycle.renewed(leased.job, lease, isAlone, partitionOf(call), yield* nowOf(call))
+      const renewal = { mayGoOn: leased.mayGoOn, ...extensionOf(lease) }
+      return [withSystem(state, { outbox: Table.set(state.system.outbox, job) }), renewal]
     },
     *_identify(state, { workId, ...held }, call) {
       const leased = leasedAt(state, held, call)

@@ -172,8 +172,8 @@ const aloneMsOf = ({ renewals }: Lease, losses: number): number => {
 
 function* lose(type: Type, outbox: Outbox, job: Begun, lease: Lease, now: Now): Program<Outbox> {
   const losses = job.progress.losses + 1
-  const error =
-    `attempt ${job.progress.attempts} was lost: its process ended, stood still, or could not reach the cluster`
+  const error = `attempt ${job.progress.attempts} was lost: its process ended, stood still, or could not reach ` +
+    "the cluster, or no node served its type of actor"
   yield* countLostLease(queueOf(job.procedure))
   const isAtSameAge = job.progress.aloneMs !== undefined && job.progress.renewals === lease.renewals
   const isToBlame = lease.isAlone || (isAtSameAge && job.progress.isPrime === true && job.progress.aloneMs === 0)

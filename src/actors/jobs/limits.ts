@@ -11,6 +11,9 @@ export const renewalMs = 3000
 /** After a handler has taken longer than `from`, leases are extended by twice its time, up to these bounds. */
 export const extensionMs = { from: 6000, first: 60_000, afterLoss: 600_000 }
 
+/** The extension of leases before their type of actor waits for a migration. It covers the restart of one node. */
+export const deployExtensionMs = 60_000
+
 /** A job that is lost this often is set aside, if its last attempt ran alone. One loss earlier, it becomes a suspect. */
 export const maxLosses = 3
 

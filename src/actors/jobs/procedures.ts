@@ -28,6 +28,8 @@ export const Demand = Schema.Struct({
   leastRunning: Schema.Natural,
   /** The node on which the latest of those attempts runs. The other nodes take none. */
   node: Schema.NullOr(Schema.String),
+  /** How much longer than usual the lease of that attempt lasts. */
+  extensionMs: Schema.optionalKey(Schema.Natural),
   /** The most losses of a job that has not finished an attempt since its latest loss. */
   losses: Schema.Natural,
   /** The date at which the first pause ends. */
@@ -90,6 +92,9 @@ export const Claimed = Schema.Struct({
 })
 export type Claimed = typeof Claimed.Type
 
+/** Whether an attempt may go on, and how much longer than usual its lease now lasts. */
+const Renewal = Schema.Struct({ mayGoOn: Schema.Boolean, extensionMs: Schema.optionalKey(Schema.Natural) })
+
 /** How an attempt has ended. */
 export const Outcome = Schema.Union([
   Schema.TaggedStruct("Ended", { ending: Ending }),
@@ -138,9 +143,9 @@ const OfJob = RpcGroup.make(
   // A piece of a long payload; null unless the attempt may go on.
   Rpc.make("_payload", { payload: { ...Held.fields, from: Schema.Natural }, success: Schema.NullOr(Schema.String) })
     .annotate(ReadOnly, true),
-  // Both answer whether the attempt may go on.
+  // Answers whether the attempt may go on.
   Rpc.make("_holds", { payload: Held, success: Schema.Boolean }).annotate(ReadOnly, true),
-  Rpc.make("_renew", { payload: { ...Held.fields, isAlone: Schema.Boolean }, success: Schema.Boolean }),
+  Rpc.make("_renew", { payload: { ...Held.fields, isAlone: Schema.Boolean }, success: Renewal }),
   // Stores the id of the job's work elsewhere. Answers whether the attempt may go on.
   Rpc.make("_identify", { payload: { ...Held.fields, workId: Schema.String }, success: Schema.Boolean }),
   // Answers whether the attempt still had its lease.

@@ -17,7 +17,7 @@ import { type Entry, isBuilt, ofBegunJobs, originOf, originOfJob, type Outbox } 
 import { type Begun, isBegun } from "./lifecycle.ts"
 import { maxJobsPerCall } from "./limits.ts"
 import type { Demand, OriginTurn } from "./procedures.ts"
-import { leaseOf, type Line, positionOf } from "./Progress.ts"
+import { extensionOf, leaseOf, type Line, positionOf } from "./Progress.ts"
 
 const index = "jobRounds"
 
@@ -153,6 +153,7 @@ export const demandOf = (observed: Outbox, job: string, partition: number, isExp
     isPrime: suspects === "prime",
     running: leases.count,
     node: lease?.partition === partition ? lease.node : null,
+    ...extensionOf(lease),
     losses: lost === undefined ? 0 : lost.progress.losses,
     pausedUntilMs: firstIn(outbox, job, "paused")?.progress.sinceMs ?? null,
   }

@@ -117,6 +117,11 @@ export class LeaderEvaluator extends Evaluator {
     this.context.longestRunMs = ms
   }
 
+  /** See `Call.expectsMigration`. */
+  setExpectedMigrations(expectsMigration: (service: string) => boolean): void {
+    this.context.expectsMigration = expectsMigration
+  }
+
   /** About how much the changes of the latest run add to the write set. It takes as long as their part of that. */
   weighChanges(): number {
     const patchOf = ([now, before]: readonly [Data, Data]) =>

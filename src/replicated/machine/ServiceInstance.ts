@@ -255,6 +255,7 @@ export class ServiceInstance {
       hasLocks: this.hasLocks,
       providedSchemas: this.providedSchemas,
       longestRunMs: context.longestRunMs,
+      expectsMigration: context.expectsMigration,
       partition: context.partition,
       whyUnplaced: this.whyUnplaced,
       waitUntilPlaced: this.waitUntilPlaced,

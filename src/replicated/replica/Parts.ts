@@ -212,6 +212,7 @@ export class Parts {
       longReads,
       isCommon: (service, migration) => commonServices.mayBegin(service, migration),
       isDeploying: () => commonServices.isDeploying,
+      expectsMigration: (service) => commonServices.isOutdated(service),
     })
     this.ticker = new Ticker(machine, clock, timers, () => leader.tick(), setAlarm)
     this.coordinator = clusters && new CommitCoordinator({ ...core, clusters, clock })

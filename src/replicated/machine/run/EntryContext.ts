@@ -123,6 +123,8 @@ export class EntryContext {
   restoration: Restoration | undefined
   /** See `Call.longestRunMs`. */
   longestRunMs: number | undefined
+  /** See `Call.expectsMigration`. */
+  expectsMigration: ((service: string) => boolean) | undefined
   /** See `Call.partition`. */
   partition: OwnPartition | undefined
   /** Whether the log holds the batch itself, so that every replica runs it, in this version and in all later ones. */

@@ -73,6 +73,11 @@ export interface Call {
   /** The longest that a handler has lately held up the cluster, which a lease should outlast. Only a leader knows it. */
   readonly longestRunMs?: number | undefined
   /**
+   * Whether a deploy is bringing a migration of a service. That service is then unavailable while the last old node restarts,
+   * which a lease should outlast too. Only a leader knows it.
+   */
+  readonly expectsMigration?: ((service: string) => boolean) | undefined
+  /**
    * Set if the handler of an actor runs again because it has tried to change a frozen value. It then copies what it reads. The handler of
    * any other service gets a copy of the whole state instead.
    */

@@ -190,6 +190,15 @@ export class CommonServices {
     return this.lacking(service, migration).length <= (mayLeaveOneOut ? 1 : 0)
   }
 
+  /** Whether another node has a migration that this one lacks. */
+  isOutdated(service: string): boolean {
+    const migrationsIn = (catalog: Catalog) => catalog.find(({ name }) => name === service)?.migrations
+    const own = migrationsIn(this.with.own)
+    return this.heard.values().some(({ catalog }) =>
+      migrationsIn(catalog)?.some((migration) => own?.includes(migration) !== true)
+    )
+  }
+
   /** The members that are not known to have a migration of this node's, and a version of Synod that can follow it. */
   lacking(service: string, migration: string): ReadonlyArray<NodeId> {
     return this.others.filter((node) => {

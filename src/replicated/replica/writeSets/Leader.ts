@@ -44,6 +44,8 @@ interface Dependencies extends
   readonly hasReplayed: () => boolean
   readonly isCommon: IsCommon
   readonly isDeploying: () => boolean
+  /** See `Call.expectsMigration`. */
+  readonly expectsMigration: (service: string) => boolean
 }
 
 /** A hold lasts so much longer than its work, so that the result can arrive. */
@@ -204,6 +206,7 @@ export class Leader {
     const { requests } = slice.draft
     evaluator.setFull(budget.full !== undefined)
     evaluator.setLongestRun(turns.longestRunMs)
+    evaluator.setExpectedMigrations(this.with.expectsMigration)
     const result = this.limits.evaluate(evaluator, slice)
     machine.tables?.prefetcher.learn()
     if ("refusal" in result) {
