@@ -98,9 +98,18 @@ const faultOfCaller = ({ actors, mayNeed }: Receivers, schemas: ProvidedByKey, e
 const timeFor = ({ migrationsOf }: Receivers, entry: Entry): ReadonlyArray<string> =>
   migrationsOf(entry).pendingFor(entry).length === 0 ? [] : [""]
 
+/** The fault of a caller brings its own cure, and no migration converts a caller. */
+const cureOfCaller = 'You can also first discard them with "synod messages"'
+
+const cureOfPayload = (fault: string): string => {
+  const cure = 'Keep what reads them, convert them with Migration.payload, or first discard them with "synod messages"'
+  if (fault.includes("excess property")) return `This version has dropped or renamed that field. ${cure}`
+  return fault.includes("Missing key") ? `${cure}. If that field is new, make it optional` : cure
+}
+
 /** One sentence for each procedure and job with such entries. It leaves out those that are set aside. */
 export function* describeAll(receivers: Receivers, schemas: ProvidedByKey, system: Channels): Generator<string> {
-  const found = new Map<string, { readonly fault: string; readonly noun: string; readonly to: string; count: number }>()
+  const found = new Map<string, { readonly why: string; readonly noun: string; readonly to: string; count: number }>()
   for (const entry of Iterable.appendAll(system.outbox, messagesIn(system))) {
     if (entry.kind === "failed") continue
     yield* timeFor(receivers, entry)
@@ -111,16 +120,12 @@ export function* describeAll(receivers: Receivers, schemas: ProvidedByKey, syste
     const to = noun !== "job"
       ? `for ${entry.service}.${entry.procedure} ${ownFault === undefined ? "may" : "would"} be stuck`
       : `of ${entry.procedure} ${ownFault === undefined ? 'would run, but be stuck in "onResult"' : "would be stuck"}`
-    const group = found.get(noun + to) ?? { fault, noun, to, count: 0 }
+    const why = `${fault}. ${ownFault === undefined ? cureOfCaller : cureOfPayload(fault)}`
+    const group = found.get(noun + to) ?? { why, noun, to, count: 0 }
     found.set(noun + to, group)
     group.count++
   }
-  yield* found.values().map(({ count, fault, noun, to }) =>
-    `${
-      counted(count, `waiting ${noun}`)
-    } ${to}: ${fault}. Keep what reads them, convert them with Migration.payload, or first discard them ` +
-    `with "synod messages"${fault.includes("Missing key") ? ". If that field is new, make it optional" : ""}`
-  )
+  yield* found.values().map(({ count, noun, to, why }) => `${counted(count, `waiting ${noun}`)} ${to}: ${why}`)
 }
 
 /** A note for each step and each procedure or job whose waiting payloads it will convert. */

@@ -116,11 +116,16 @@ const check = Effect.fnUntraced(
   Effect.scoped,
 )
 
+const cureOfRows = "To read those rows, convert them with Migration.rows, or correct the step that fails for them. " +
+  "If a field is only new, make it optional."
+
 /** Prints the verdict, and returns the exit code. */
-const conclude = (all: ReadonlyArray<Preflight>) =>
-  all.some(({ findings }) => findings.some(({ fails }) => fails))
-    ? Effect.as(printAll([], "This deploy has not passed the check."), 1)
-    : Effect.as(printAll([], "This program can read all of that data."), 0)
+const conclude = Effect.fnUntraced(function* (all: ReadonlyArray<Preflight>) {
+  const failures = all.flatMap(({ findings }) => findings).filter(({ fails }) => fails)
+  if (failures.length === 0) return yield* Effect.as(printAll([], "This program can read all of that data."), 0)
+  if (failures.some(({ isOfRows }) => isOfRows)) yield* printAll([], cureOfRows)
+  return yield* Effect.as(printAll([], "This deploy has not passed the check."), 1)
+})
 
 const explainedAt = (from: string) =>
   Effect.mapError((problem: string) => new NotChecked({ problem: `"${from}": ${problem}` }))

@@ -219,6 +219,8 @@ it("preflight reads the callers of waiting messages, also of those on their way 
     [...compile(log(Named)).preflight!({ ...state, system }, new Map(Object.entries(schemas)))].join()
   expect([check({ Caller: Named }), check({ Caller: WithDefault }), check({})]).toEqual(["", "", ""])
   expect(check({ Caller: WithRole })).toMatch(/^2 waiting messages for Log.Note .*its stored caller/)
+  expect(check({ Caller: WithRole })).not.toContain("Migration.payload")
+  expect(check({ Caller: WithRole }).match(/optional/g)).toHaveLength(1)
   const { provided: _, ...anonymous } = { ...entry, procedure: "Relay", payload: '{"key":null,"payload":null}' }
   system.outbox = Outbox.append(system.outbox, anonymous, 0)
   expect(check({ Caller: Named })).toContain("it has no caller, but its procedure now has middleware")

@@ -612,6 +612,7 @@ describe("A migration", () => {
   it.each([
     [[rename, rename], /two migrations are named "rename"/],
     [[{ ...rename, table: "users" }], /write its place, as in "state" or "state.users"/],
+    [[{ ...rename, table: "invoices" }], /write its place, as in "state" or "state.invoices"/],
     [[{ ...rename, table: "state.users" }], /names the table "state.users", but at that step it has state/],
   ])("that is invalid is refused at the start: %#", (migrations, problem) => {
     expect(() => new Deployed(New, none(New), migrations)).toThrow(problem)

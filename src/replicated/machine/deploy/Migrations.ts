@@ -3,8 +3,9 @@
  *
  * @module
  */
-import { Array as Arr, Predicate, Result, Schema, SchemaAST } from "effect"
+import { Array as Arr, Order, Predicate, Result, Schema, SchemaAST } from "effect"
 import { once } from "../../../internal/memoize.ts"
+import { didYouMean } from "../../../internal/options.ts"
 import { NotStorable } from "../../../model/storable/freeze.ts"
 import * as Storable from "../../../model/storable/Storable.ts"
 import { isNote } from "../../../model/table/Definition.ts"
@@ -105,7 +106,7 @@ const problemWith = (all: ReadonlyArray<Migration>): string | undefined => {
       return `its migration "${name}" needs the Schemas "from" and "to", and the function "convert"`
     }
     if (table !== undefined && table.split(".")[0] !== "state") {
-      return `its migration "${name}" names the table "${table}"; write its place, as in "state" or "state.users"`
+      return `its migration "${name}" names the table "${table}"; write its place, as in "state" or "state.${table}"`
     }
     const problem = problemWithReversal(one, all.slice(0, at).filter((other) => other.table === table))
     if (problem !== undefined) return problem
@@ -141,8 +142,10 @@ export class Migrations {
     this.placesAt = (step) => placesBefore(all.slice(all.indexOf(step)), tables().map(({ name }) => name))
     for (const step of all) {
       if (step.table === undefined || this.placesAt(step).includes(step.table)) continue
-      const places = this.placesAt(step).join(", ") || "none"
-      throw refuse(`its migration "${step.name}" names the table "${step.table}", but at that step it has ${places}`)
+      // The outer tables come first. A library may have put its own further in.
+      const places = Arr.sortWith(this.placesAt(step), (place) => place.split(".").length, Order.Number)
+      const has = (places.join(", ") || "none") + didYouMean(step.table, places)
+      throw refuse(`its migration "${step.name}" names the table "${step.table}", but at that step it has ${has}`)
     }
     this.names = all.map(({ name }) => name)
     this.all = all

@@ -38,6 +38,8 @@ export interface Finding {
   readonly text: string
   /** Present if the data is unreadable because the key of its actors has changed. No migration mends that. */
   readonly hasOtherKeys?: true
+  /** Present if it is about stored rows that the program cannot read. */
+  readonly isOfRows?: true
   /** Present if the program lacks the service. */
   readonly isDropped?: true
 }
@@ -61,7 +63,7 @@ const ofTable = ({ collisions, dropped, rebuilt, refused, rows, table }: TableRe
     ...Array.from(rebuilt, (name) => `${indexInWords(name)} of ${table} will be built (${counted(rows, "row")})`),
     ...dropped.map((name) => `${indexInWords(name)} of ${table} will be dropped`),
   ].map((text) => ({ kind: "index", fails: false, text } as const)),
-  ...listed(refused, "refused", table),
+  ...listed(refused, "refused", table).map((finding): OfService => ({ ...finding, isOfRows: true })),
   ...listed(collisions, "collision", table),
 ]
 
