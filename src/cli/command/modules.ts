@@ -13,8 +13,8 @@ export const ending = lazy<typeof import("./ending.ts")>(() => import("./ending.
 export const preflight = lazy<typeof import("../preflight.ts")>(() => import("../preflight.ts" satisfies string))
 export const backup = lazy<typeof import("../backup.ts")>(() => import("../backup.ts" satisfies string))
 export const backupOnce = lazy<typeof import("../backup/once.ts")>(() => import("../backup/once.ts" satisfies string))
-export const resume = lazy<typeof import("../../partitions/operator/resume.ts")>(() =>
-  import("../../partitions/operator/resume.ts" satisfies string)
+export const resume = lazy<typeof import("../partitions/resume.ts")>(() =>
+  import("../partitions/resume.ts" satisfies string)
 )
 export const follow = lazy<typeof import("../backup/follow.ts")>(() => import("../backup/follow.ts" satisfies string))
 export const verify = lazy<typeof import("../backup/verify.ts")>(() => import("../backup/verify.ts" satisfies string))

@@ -3,11 +3,8 @@
  *
  * @module
  */
-import { Context, Effect, Layer, Option, Struct } from "effect"
+import { Effect, Option, Struct } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
-import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
-import * as Cluster from "../cluster.ts"
-import { print } from "../output.ts"
 import { accessOf, asClient, client } from "./asClient.ts"
 import { runCommand, usageError } from "./ending.ts"
 import { exitWith } from "./exit.ts"
@@ -40,18 +37,11 @@ const resume = Command.make(
     acceptsLoss: boolean("accept-loss", "Go on although the partitions are not from one backup"),
   },
   Effect.fnUntraced(function* ({ acceptsLoss, access, addresses, operatorToken }) {
-    const { lossInWords, resume } = yield* Modules.resume
-    const connect = Effect.fnUntraced(function* (nodes: string) {
-      const own = yield* accessOf({ access: { ...access, nodes, cluster: Option.none() }, operatorToken })
-      return Context.get(yield* Layer.build(Cluster.layer(own)), ReplicatedClient)
-    })
-    const done = yield* resume(yield* Effect.forEach(addresses, connect), acceptsLoss)
-    const loss = done.lost + done.repeated === 0 ? "" : `. ${lossInWords(done)}`
-    const serving = done.partitions === 1
-      ? "This cluster is the only partition, and serves"
-      : `All ${done.partitions} partitions serve${loss}`
-    yield* print(done, [serving, ...done.notes].join("\n"))
-  }, (effect) => runCommand(Effect.scoped(effect))),
+    const { resumeAt } = yield* Modules.resume
+    const accessTo = (nodes: string) =>
+      accessOf({ access: { ...access, nodes, cluster: Option.none() }, operatorToken })
+    yield* resumeAt(yield* Effect.forEach(addresses, accessTo), acceptsLoss)
+  }, (effect) => runCommand(effect)),
 ).pipe(withJson, Command.withDescription("Checks restored or moved partitions against each other, and lets them serve"))
 
 const accept = Command.make(

@@ -9,6 +9,7 @@ import { Unavailable } from "../../replicated/client/errors.ts"
 import { each } from "../../partitions/client/each.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import type { ReplicatedClientService as Client } from "../../replicated/client/ReplicatedClientService.ts"
+import type { Split } from "../../replicated/wire/ownership.ts"
 import { PartitionRefused, Partitions } from "../../partitions/contract.ts"
 import { awaitSplit, beginSplit, clientOf, identify, reportOf } from "../../partitions/operator/splits.ts"
 import { describeSplit } from "../../partitions/operator/survey.ts"
@@ -23,19 +24,24 @@ const connect = (access: Cluster.ClusterAccess, nodes: string) =>
 
 const whileSilent = { while: (error: unknown) => error instanceof Unavailable, schedule: Schedule.spaced("1 second") }
 
-/** Watches a split to its end, also while its partition is down. It prints each new problem once. */
+const whileHeldUp = "It goes on by itself once that is mended, and this command waits until then. " +
+  "You may stop the command, and give the split up with --undo."
+
+/** Watches a split to its end, also while its partition is down. */
 const watch = Effect.fnUntraced(function* (source: Client, target: string) {
   const show = yield* progressReporter
   let said: string | null = null
   const say = (problem: string | null) => {
     const isNews = problem !== null && problem !== said
     said = problem
-    return isNews ? printNotice(`The split is held up: ${problem}`) : Effect.void
+    return isNews ? printNotice(`The split is held up: ${problem}. ${whileHeldUp}`) : Effect.void
   }
+  const showSplit = (split: Split, problem: string | null) =>
+    show(problem === null ? describeSplit(split) : `${describeSplit(split)}, held up: ${problem}`)
   yield* awaitSplit(
     source,
     target,
-    ({ problem, split }) => split === null ? Effect.void : Effect.andThen(say(problem), show(describeSplit(split))),
+    ({ problem, split }) => split === null ? Effect.void : Effect.andThen(say(problem), showSplit(split, problem)),
   ).pipe(Effect.tapErrorTag("Unavailable", ({ problem }) => say(problem)), Effect.retry(whileSilent))
 }, Effect.ensuring(showProgress("")))
 

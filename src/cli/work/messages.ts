@@ -17,7 +17,7 @@ import { Partitions } from "../../partitions/contract.ts"
 import * as Letters from "../../partitions/letters.ts"
 import { allClusters, atPartition } from "../deployment.ts"
 import { failure } from "../failure.ts"
-import { fieldsOf, nameOfActor, print, printAll, printError, startOf } from "../output.ts"
+import { fieldsOf, Json, nameOfActor, print, printAll, printError, startOf } from "../output.ts"
 import { tableOf } from "../table.ts"
 import type { StoreCall } from "./Store.ts"
 
@@ -153,6 +153,8 @@ const mentionLetters = Effect.fnUntraced(function* (types: ReadonlyArray<Keeper>
   )
 })
 
+const isErrorCut = (found: Found): boolean => startOf(describe(found).error).endsWith("…")
+
 const typeIsSender = "--type names the sender of a message, not its receiver."
 
 /** Prints up to `limit` entries that are stuck or have failed. With `wantsAll`, also those that only wait. */
@@ -164,6 +166,7 @@ export const list = Effect.fnUntraced(function* (type: string | undefined, wants
   if (shown.length > 0 || lack === undefined) {
     yield* printAll(shown.map(describe), shown.length === 0 ? none : tableOf([head, ...shown.map(cellsOf)]))
   }
+  if (!(yield* Json) && shown.some(isErrorCut)) yield* printError('"synod messages show ID" prints the whole error.')
   if (shown.length === 0 && type !== undefined && lack === undefined) yield* printError(typeIsSender)
   if (found.length > limit) yield* printError(`There are more than these ${limit}. Raise --limit to see them.`)
   if (lack !== undefined || wantsAll) yield* mentionLetters(types)

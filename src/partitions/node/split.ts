@@ -11,7 +11,7 @@ import { messageOf } from "../../internal/messageOf.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { longRest, rest } from "../../internal/time/rest.ts"
 import { merge, ownerOf, type Partition } from "../../model/Partition.ts"
-import { OutcomeUnknown, Unavailable } from "../../replicated/client/errors.ts"
+import { OutcomeUnknown, Rejected, Unavailable } from "../../replicated/client/errors.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import type { Transfer } from "../machine/Transfer.ts"
 import type { Split } from "../../replicated/wire/ownership.ts"
@@ -177,6 +177,9 @@ const samplesToRenew = ({ local }: Duty): Samples => {
 
 /** What an operator reads when a step has failed. A split knows only the addresses with which it began. */
 export const problemOf = ({ phase, target }: Split, error: Error): string => {
+  if (error instanceof Rejected && error.procedure === "Receive") {
+    return `the new nodes refuse the copy: ${error.problem}`
+  }
   if (!(error instanceof OutcomeUnknown || error instanceof Unavailable)) return error.message
   return phase === "sweeping"
     ? `${error.message}. Partition ${target.number} ${ifMoved}`

@@ -86,6 +86,7 @@ export const summaryOf = ({ entry, nodes }: Surveyed): Summary | undefined => {
   const state = mode !== "serving" ? mode : common.leader === null ? "no leader" : misfit ? "wrong program" : mode
   const notes = [
     ...mode === "serving" ? [] : [whyIdle[mode]],
+    ...mode === "restored" ? [`is one of ${directory.length} partitions; the others are listed once they serve`] : [],
     ...misfit === undefined ? [] : [`cannot serve all its actors: ${misfit}`],
     ...split === null ? [] : [`is ${describeSplit(split)}`],
     ...split === null || problem === null ? [] : [`cannot go on with its split: ${problem}`],

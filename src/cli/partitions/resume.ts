@@ -1,0 +1,47 @@
+/**
+ * Resumes the partitions at the addresses that an operator has named.
+ *
+ * @module
+ */
+import { Context, Effect, Layer, Result } from "effect"
+import { PartitionRefused } from "../../partitions/contract.ts"
+import { lossInWords, resume } from "../../partitions/operator/resume.ts"
+import { answersOf } from "../../partitions/operator/survey.ts"
+import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
+import * as Cluster from "../cluster.ts"
+import { print } from "../output.ts"
+
+const connect = (access: Cluster.ClusterAccess) =>
+  Effect.map(Layer.build(Cluster.layer(access)), Context.get(ReplicatedClient))
+
+/** The ids of the clusters that answer, if each address is asked by itself. */
+const clustersAt = Effect.fnUntraced(function* (access: Cluster.ClusterAccess) {
+  const ask = (nodes: string) => Effect.flatMap(connect({ ...access, nodes }), ({ status }) => status)
+  const nodes = yield* Effect.forEach(access.nodes.split(",").filter((one) => one.trim() !== ""), ask, {
+    concurrency: "unbounded",
+  })
+  return new Set(answersOf(nodes.flat()).flatMap(({ cluster }) => cluster?.id ?? []))
+}, Effect.scoped)
+
+/** A client refuses all nodes of a list that mixes clusters, and its own advice does not fit this command. */
+const connectToOne = Effect.fnUntraced(function* (access: Cluster.ClusterAccess) {
+  const client = yield* connect(access)
+  const nodes = yield* client.status
+  const areRefused = nodes.some(({ isRefused }) => isRefused) && nodes.every(({ status }) => Result.isFailure(status))
+  const count = areRefused ? (yield* clustersAt(access)).size : 1
+  if (count <= 1) return client
+  return yield* new PartitionRefused({
+    problem: `nothing was resumed, because ${access.nodes} are the nodes of ${count} clusters: ` +
+      "name each partition, with spaces between them, and commas only between the nodes of one",
+  })
+})
+
+/** Takes the access to each partition. */
+export const resumeAt = Effect.fnUntraced(function* (all: ReadonlyArray<Cluster.ClusterAccess>, acceptsLoss: boolean) {
+  const done = yield* resume(yield* Effect.forEach(all, connectToOne, { concurrency: "unbounded" }), acceptsLoss)
+  const loss = done.lost + done.repeated === 0 ? "" : `. ${lossInWords(done)}`
+  const serving = done.partitions === 1
+    ? "This cluster is the only partition, and serves"
+    : `All ${done.partitions} partitions serve${loss}`
+  yield* print(done, [serving, ...done.notes].join("\n"))
+}, Effect.scoped)

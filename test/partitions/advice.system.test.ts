@@ -1,0 +1,79 @@
+/** What commands say to an operator who has made a mistake. */
+import process from "node:process"
+import { Effect, Fiber, Schema } from "effect"
+import { Rpc, RpcGroup } from "effect/rpc"
+import { expect, it } from "vitest"
+import { Actor, Migration } from "@synod/synod"
+import { compile } from "../../src/replicated/machine/service/Procedure.ts"
+import { beginSplit, reportOf } from "../../src/partitions/operator/splits.ts"
+import { temporaryDirectory } from "../cli/program.ts"
+import {
+  asOperator,
+  launch,
+  Purse,
+  purses,
+  restore,
+  scenario,
+  start,
+  startTwo,
+  succeed,
+  synod,
+  until,
+} from "./deployment.ts"
+import { first, fourth } from "./fixture.ts"
+
+const Row = Schema.Struct({ balance: Schema.Int })
+const stepOf = (table: `state.${string}`) =>
+  Migration.rows("same", { table, from: Row, to: Row, convert: (row) => row })
+
+it("a migration of a misspelled table is told the actor's own tables first", () => {
+  expect(() => compile(purses(Purse, [stepOf("state.actor")])))
+    .toThrow(/it has state.actors, state.system.*Did you mean "state.actors"/)
+})
+
+scenario("a split to nodes with an older program says why it waits, in each line of progress", function* () {
+  const zero = yield* start("zero", {}, [purses(Purse, [stepOf("state.actors")])])
+  yield* zero.purse(fourth).Add({ amount: 1 })
+  yield* beginSplit(zero.client, (yield* start("one", { partition: 1 })).client)
+  yield* until(reportOf(zero.client), ({ problem }) => problem !== null)
+  const { said } = yield* launch([], "partitions", "split", "0", ...zero.flags)
+  const text = yield* until(said, (text) => text.includes("copying"))
+  expect(text).toMatch(/copying, 0 %, held up: the new nodes refuse the copy: .* too old for its data/)
+  expect(text).toContain("--undo")
+  expect(text).not.toContain("~partitions")
+})
+
+scenario("restored partitions say that there are others, and resume refuses commas between them", function* () {
+  const [[zero], set] = [yield* startTwo, `${temporaryDirectory()}/set`]
+  yield* succeed("backup", set, ...zero.flags)
+  const copies = [yield* restore(set, 0), yield* restore(set, 1)] as const
+  const { err } = yield* synod("partitions", "resume", copies.map(({ address }) => address).join(","), ...asOperator)
+  expect(err).toContain("with spaces between them")
+  expect((yield* synod("partitions", ...copies[0].flags)).err).toContain("is one of 2 partitions")
+  process.exitCode = 0
+})
+
+scenario("preflight names the cure for rows of an earlier Schema", function* () {
+  const zero = yield* start("zero")
+  yield* zero.purse(first).Add({ amount: 1 })
+  const inCents = Actor.implement(Purse, {
+    state: Schema.Struct({ cents: Schema.Int }),
+    initial: { cents: 0 },
+    handlers: { Add: () => Effect.void, Pay: () => Effect.void, Balance: () => Effect.succeed(0) },
+  })
+  const { fiber, said } = yield* launch([inCents], "preflight", ...zero.flags)
+  yield* Fiber.await(fiber)
+  process.exitCode = 0
+  expect(yield* said).toMatch(/FAILS.*Migration.rows.*has not passed/s)
+})
+
+scenario("a list of messages that cuts an error says where the rest is", function* () {
+  const rpcs = RpcGroup.make(Rpc.make("Start"), Rpc.make("Die"))
+  const Bomb = Actor.make("Bomb", { rpcs })
+  const handlers = { Start: () => Bomb.send().Die(), Die: () => Effect.die(new Error("long ".repeat(100))) }
+  const zero = yield* start("zero", {}, [Actor.implement(Bomb, { handlers })])
+  yield* Effect.provide(Effect.flatMap(Bomb.client, (bomb) => bomb().Start()), zero.context)
+  const { err } = yield* until(synod("messages", "list", ...zero.flags), ({ out }) => out.includes("…"))
+  expect(err).toContain("synod messages show")
+  expect((yield* synod("messages", "list", "--json", ...zero.flags)).err).toBe("")
+})
