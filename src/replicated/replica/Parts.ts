@@ -113,6 +113,13 @@ const commonServicesOf = ({ core, options: { host, services }, viewRequests }: P
     migratesEarly: host?.migratesEarly,
   })
 
+/** What a leader needs to know of a deploy. */
+const deployOf = (services: CommonServices) => ({
+  isCommon: (service: string, migration: string) => services.mayBegin(service, migration),
+  isDeploying: () => services.isDeploying,
+  expectsMigration: (service: string) => services.isOutdated(service),
+})
+
 const observerOf = (
   { core: { machine }, liveQueries }: Prepared,
   leader: Leader,
@@ -210,9 +217,7 @@ export class Parts {
       installedEnd,
       hasReplayed: () => this.applier.hasReplayed,
       longReads,
-      isCommon: (service, migration) => commonServices.mayBegin(service, migration),
-      isDeploying: () => commonServices.isDeploying,
-      expectsMigration: (service) => commonServices.isOutdated(service),
+      ...deployOf(commonServices),
     })
     this.ticker = new Ticker(machine, clock, timers, () => leader.tick(), setAlarm)
     this.coordinator = clusters && new CommitCoordinator({ ...core, clusters, clock })
