@@ -5,7 +5,7 @@ import { Rpc, RpcGroup } from "effect/rpc"
 import { expect, it } from "vitest"
 import { Actor, Migration } from "@synod/synod"
 import { compile } from "../../src/replicated/machine/service/Procedure.ts"
-import { beginSplit, reportOf } from "../../src/partitions/operator/splits.ts"
+import { awaitSplit, beginSplit, reportOf } from "../../src/partitions/operator/splits.ts"
 import { temporaryDirectory } from "../cli/program.ts"
 import {
   asOperator,
@@ -76,4 +76,24 @@ scenario("a list of messages that cuts an error says where the rest is", functio
   const { err } = yield* until(synod("messages", "list", ...zero.flags), ({ out }) => out.includes("…"))
   expect(err).toContain("synod messages show")
   expect((yield* synod("messages", "list", "--json", ...zero.flags)).err).toBe("")
+})
+
+scenario("preflight does not blame the partitionKey for swapped fields of a key", function* () {
+  const rpcs = RpcGroup.make(Rpc.make("Join"))
+  const contractOf = (key: Schema.Codec<{ readonly team: string; readonly name: string }>) =>
+    Actor.make("Room", { key, rpcs, partitionKey: "team" })
+  const Room = contractOf(Schema.Struct({ team: Schema.String, name: Schema.String }))
+  const rooms = (contract: typeof Room) =>
+    Actor.implement(contract, { state: Schema.Int, initial: 0, handlers: { Join: (_, room) => room.set(1) } })
+  const zero = yield* start("zero", {}, [rooms(Room)])
+  const room = yield* Effect.provide(Room.client, zero.context)
+  yield* Effect.forEach([first, fourth], (team) => room({ team, name: "hall" }).Join())
+  const one = yield* start("one", { partition: 1 }, [rooms(Room)])
+  yield* awaitSplit(zero.client, yield* beginSplit(zero.client, one.client))
+  const swapped = contractOf(Schema.Struct({ name: Schema.String, team: Schema.String }))
+  const { fiber, said } = yield* launch([rooms(swapped)], "preflight", ...zero.flags)
+  yield* Fiber.await(fiber)
+  process.exitCode = 0
+  expect(yield* said).toMatch(/a key can never change.*has not passed/s)
+  expect(yield* said).not.toContain("partitionKey")
 })

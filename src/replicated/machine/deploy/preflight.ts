@@ -223,6 +223,16 @@ function* ofPlacement(machine: StateMachine, service: Compiled): Work<ReadonlyAr
   return misfits.map((misfit) => ({ service: service.name, kind: "unserved", ...misfit }))
 }
 
+/** Rows whose keys have another shape only seem to be misplaced, so their service is left out. */
+function* ofPlacements(machine: StateMachine, known: ReadonlyArray<Finding>): Work<ReadonlyArray<Finding>> {
+  const findings: Array<Finding> = []
+  for (const { service } of machine.services.values()) {
+    const hasOtherKeys = known.some((finding) => finding.service === service.name && finding.hasOtherKeys)
+    if (!hasOtherKeys) findings.push(...yield* ofPlacement(machine, service))
+  }
+  return findings
+}
+
 /** Old commands die again as they did the first time, so it reports no defects. */
 export const offlineMachine = (
   program: ReadonlyArray<Compiled>,
@@ -274,7 +284,7 @@ export function* preflight(
     const waits = found.some(changesData) ? ofTransactions(machine, service) : []
     findings.push(...[...found, ...waits, ...own, ...ofMemory(needs)].map((finding) => ({ service, ...finding })))
   }
-  for (const { service } of machine.services.values()) findings.push(...yield* ofPlacement(machine, service))
+  findings.push(...yield* ofPlacements(machine, findings))
   findings.push(...ofDisk(grown, rewritten, resources.allowance.room.diskBytes))
   const own = machine.ownership?.own
   return { services, findings, ...own && { partition: Struct.pick(own, ["number", "from", "to"]) } }
