@@ -78,22 +78,35 @@ scenario("a list of messages that cuts an error says where the rest is", functio
   expect((yield* synod("messages", "list", "--json", ...zero.flags)).err).toBe("")
 })
 
-scenario("preflight does not blame the partitionKey for swapped fields of a key", function* () {
-  const rpcs = RpcGroup.make(Rpc.make("Join"))
-  const contractOf = (key: Schema.Codec<{ readonly team: string; readonly name: string }>) =>
-    Actor.make("Room", { key, rpcs, partitionKey: "team" })
-  const Room = contractOf(Schema.Struct({ team: Schema.String, name: Schema.String }))
-  const rooms = (contract: typeof Room) =>
-    Actor.implement(contract, { state: Schema.Int, initial: 0, handlers: { Join: (_, room) => room.set(1) } })
+const Key = Schema.Struct({ team: Schema.String, name: Schema.String })
+const ofRoom = RpcGroup.make(Rpc.make("Join"))
+const roomWith = (key: Schema.Codec<typeof Key.Type>, partitionKey: "team" | readonly ["team"]) =>
+  Actor.make("Room", { key, rpcs: ofRoom, partitionKey })
+const Room = roomWith(Key, "team")
+const rooms = (contract: typeof Room) =>
+  Actor.implement(contract, { state: Schema.Int, initial: 0, handlers: { Join: (_, room) => room.set(1) } })
+
+/** What preflight says about another contract, after a split with rooms on both sides. */
+const preflightOf = Effect.fnUntraced(function* (contract: typeof Room) {
   const zero = yield* start("zero", {}, [rooms(Room)])
   const room = yield* Effect.provide(Room.client, zero.context)
   yield* Effect.forEach([first, fourth], (team) => room({ team, name: "hall" }).Join())
   const one = yield* start("one", { partition: 1 }, [rooms(Room)])
   yield* awaitSplit(zero.client, yield* beginSplit(zero.client, one.client))
-  const swapped = contractOf(Schema.Struct({ name: Schema.String, team: Schema.String }))
-  const { fiber, said } = yield* launch([rooms(swapped)], "preflight", ...zero.flags)
+  const { fiber, said } = yield* launch([rooms(contract)], "preflight", ...zero.flags)
   yield* Fiber.await(fiber)
   process.exitCode = 0
-  expect(yield* said).toMatch(/a key can never change.*has not passed/s)
-  expect(yield* said).not.toContain("partitionKey")
+  return yield* said
+})
+
+scenario("preflight does not blame the partitionKey for swapped fields of a key", function* () {
+  const said = yield* preflightOf(roomWith(Schema.Struct({ name: Schema.String, team: Schema.String }), "team"))
+  expect(said).toMatch(/a key can never change.*has not passed/s)
+  expect(said).not.toContain("partitionKey")
+})
+
+scenario("preflight does not speak of functions if a declared partitionKey has changed", function* () {
+  const said = yield* preflightOf(roomWith(Key, ["team"]))
+  expect(said).toContain('go back to the partitionKey that was "team"')
+  expect(said).not.toMatch(/function|helpers/)
 })

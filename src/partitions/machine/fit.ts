@@ -79,12 +79,18 @@ const isKnown = ({ exact, fingerprint }: Identity, sample: Sample): boolean => {
   return picked !== undefined && fingerprintOfFields(picked) === exact
 }
 
-const changed = (name: string, { source = "left out" }: Sample): string =>
-  `this version gives "${name}" another partitionKey, or changes a function or constant that it uses. After a split, that ` +
-  "can change only while nothing binds the earlier key; preflight and synod status name what does. " +
-  `The data is kept: go back to the earlier helpers, tables and compiler, and to the partitionKey that was ${
-    source.replace(/ {2,}/g, " ")
-  }`
+/** The source of a declared key is the JSON of its fields. */
+const wasFunction = ({ source }: Sample): boolean => source !== undefined && !/^["[]/.test(source)
+
+const changed = ({ name, placement }: Placed, sample: Sample): string => {
+  const areFunctions = wasFunction(sample) && placement?.code !== undefined
+  const orHelper = areFunctions ? ", or changes a function or constant that it uses" : ""
+  const andHelpers = wasFunction(sample) ? "to the earlier helpers, tables and compiler, and " : ""
+  const earlier = sample.source === undefined ? "left out" : sample.source.replace(/ {2,}/g, " ")
+  return `this version gives "${name}" another partitionKey${orHelper}. After a split, that ` +
+    "can change only while nothing binds the earlier key; preflight and synod status name what does. " +
+    `The data is kept: go back ${andHelpers}to the partitionKey that was ${earlier}`
+}
 
 /** `undefined` if this version will look for its actors in their own partitions. */
 export const misplacementOf = (service: Placed, samples: Samples): Misplacement | undefined => {
@@ -96,7 +102,7 @@ export const misplacementOf = (service: Placed, samples: Samples): Misplacement 
   }
   const sample = sampleOf(service, samples)
   if (sample === undefined) return undefined
-  const why = changed(name, sample)
+  const why = changed(service, sample)
   if (identity === undefined) return { why }
   const moved = sample.keys.find(([key, bucket]) => placement?.bucketOfKey(key) !== bucket)
   if (moved !== undefined) return { why, movedKey: moved[0] }
