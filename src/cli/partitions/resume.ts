@@ -3,7 +3,8 @@
  *
  * @module
  */
-import { Context, Effect, Layer, Result } from "effect"
+import { Array as Arr, Context, Effect, Layer, Result } from "effect"
+import * as Identity from "../../model/Identity.ts"
 import { PartitionRefused } from "../../partitions/contract.ts"
 import { lossInWords, resume } from "../../partitions/operator/resume.ts"
 import { answersOf } from "../../partitions/operator/survey.ts"
@@ -14,21 +15,21 @@ import { print } from "../output.ts"
 const connect = (access: Cluster.ClusterAccess) =>
   Effect.map(Layer.build(Cluster.layer(access)), Context.get(ReplicatedClient))
 
-/** The ids of the clusters that answer, if each address is asked by itself. */
-const clustersAt = Effect.fnUntraced(function* (access: Cluster.ClusterAccess) {
+/** How many clusters answer, if each address is asked by itself. One that has just been restored may have no id yet. */
+const countClusters = Effect.fnUntraced(function* (access: Cluster.ClusterAccess) {
   const ask = (nodes: string) => Effect.flatMap(connect({ ...access, nodes }), ({ status }) => status)
   const nodes = yield* Effect.forEach(access.nodes.split(",").filter((one) => one.trim() !== ""), ask, {
     concurrency: "unbounded",
   })
-  return new Set(answersOf(nodes.flat()).flatMap(({ cluster }) => cluster?.id ?? []))
+  const clusters = answersOf(nodes.flat()).flatMap(({ cluster }) => cluster ?? [])
+  return Arr.dedupeWith(clusters, Identity.mayBeSame).length
 }, Effect.scoped)
 
 /** A client refuses all nodes of a list that mixes clusters, and its own advice does not fit this command. */
 const connectToOne = Effect.fnUntraced(function* (access: Cluster.ClusterAccess) {
   const client = yield* connect(access)
   const nodes = yield* client.status
-  const areRefused = nodes.some(({ isRefused }) => isRefused) && nodes.every(({ status }) => Result.isFailure(status))
-  const count = areRefused ? (yield* clustersAt(access)).size : 1
+  const count = nodes.some(({ status }) => Result.isFailure(status)) ? yield* countClusters(access) : 1
   if (count <= 1) return client
   return yield* new PartitionRefused({
     problem: `nothing was resumed, because ${access.nodes} are the nodes of ${count} clusters: ` +
