@@ -137,7 +137,7 @@ it.effect.each(
     }).pipe(onCluster),
 )
 
-it.effect.each([[1200, 40], [4800, 40], [3000, 400]])(
+it.effect.each([[1200, 40], [4800, 40], [3000, 400]] as const)(
   "beside messages of %i ms for many actors, which move the lead, a call of %i ms waits for one of them",
   ([ms, ownMs]) =>
     Effect.gen(function* () {
