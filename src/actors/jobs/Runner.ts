@@ -29,6 +29,7 @@ import { bytesPerMs } from "../../replicated/machine/codec/StepLimits.ts"
 import { shortenDefect } from "../../replicated/machine/run/longDefects.ts"
 import { defaultTimeLimitMs } from "../../replicated/machine/service/annotations.ts"
 import { toMs } from "../../services/stores/rows.ts"
+import { hasTooLarge } from "../../services/tooLarge.ts"
 import { HostCommand } from "../../services/workers.ts"
 import { keptError } from "../keptError.ts"
 import type { Waiting as WaitingPayload } from "../PayloadMigrations.ts"
@@ -290,7 +291,8 @@ export class Runner {
     }
     // As with `Effect.retry`, only errors are retried, and no defects.
     if (Option.isNone(failed) || Cause.hasDies(exit.cause)) {
-      return Effect.as(logDefect(exit.cause), ended(failure(error)))
+      const reason = isWaiter(this.work) && hasTooLarge(exit.cause) ? "TooLarge" : undefined
+      return Effect.as(logDefect(exit.cause), ended(failure(error, reason)))
     }
     const broken = (problem: string) => ended(failure(`its "retry" ${problem}, after this error: ${error}`))
     const verdict = this.retries.decide(job.held.id, job.history, failed.value, beganMs).pipe(

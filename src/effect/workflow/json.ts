@@ -11,6 +11,7 @@ import { textOfCause } from "../../internal/messageOf.ts"
 import * as JsonLength from "../../model/JsonLength.ts"
 import { exceeding } from "../../services/LimitExceeded.ts"
 import { Embedded } from "../../services/stores/rows.ts"
+import { markTooLarge } from "../../services/tooLarge.ts"
 import { maxProblemLength, maxValueBytes } from "../limits.ts"
 
 /** Where a value goes: its name for a defect, and the other texts in its call. */
@@ -37,7 +38,7 @@ export const withinLimit = (json: string, { beside, what }: Place): Effect.Effec
   const [sent, most] = [embed(json), maxValueBytes - bytesOf(beside)]
   const limit = { what: `the length of ${what}, in bytes of JSON,`, least: 0, most, cure }
   const refusal = exceeding(limit, Math.max(bytesOf(sent), JsonLength.of(sent)))
-  return refusal ? Effect.die(refusal) : Effect.succeed(json)
+  return refusal ? Effect.die(markTooLarge(refusal)) : Effect.succeed(json)
 }
 
 /** A defect that was read from JSON has the stack of the decoder, which would mislead. */
