@@ -70,6 +70,9 @@ function* run(type: Type, state: State, { _tag, entry }: Handled, now: Now, call
 
 const misplaced = "this version expects its actor in another partition; go back to the earlier partitionKey"
 
+const undeclared = ({ contract }: Type, { service }: Outbox.Entry): string =>
+  `"${service}" is no longer in the option "uses" of "${contract.name}"; add it there again, or discard the message`
+
 const crowded =
   'too many messages wait for other partitions; one has no room for them, or "synod partitions" shows that it is down'
 
@@ -107,6 +110,10 @@ export function* deliver(type: Type, state: State, entry: Outbox.Entry, call: Ca
   }
   if (call.isFull === true && (entry.hops >= limits.maxHopsWhenFull || entry.everyMs !== undefined)) {
     return change(state, Table.set(Faults.postponed(entry, limits.fullPauseMs, now)))
+  }
+  // The error is part of the state, so a call that runs again keeps the one from `dispatch`.
+  if (!now.isReplayed && !type.receivers.has(entry.service)) {
+    return yield* backOff(state, entry, undeclared(type, entry), now)
   }
   const unplaced = partition && call.whyUnplaced?.(entry.service)
   if (unplaced !== undefined) return yield* backOff(state, entry, unplaced, now)
