@@ -23,7 +23,9 @@
  * @module
  */
 import type { Schema } from "effect"
+import { memoize } from "effect/Function"
 import type * as Rpc from "effect/rpc/Rpc"
+import type { ActorKeys } from "../model/ActorKey.ts"
 import type * as Table from "../model/Table.ts"
 import * as Contract from "./contract.ts"
 import * as Service from "./implement.ts"
@@ -56,10 +58,15 @@ export const implement = <
   return Service.implement(actor, erased as Service.Definition) as Implementation<Name, Key, Rpcs, State, Tables>
 }
 
-/** A row as migrations see it. If it is not a struct, it is in the field `value`. */
+/** A row as migrations see it. If it is not a plain `Schema.Struct`, it is in the field `value`. */
 export type StoredRow<Key, Row extends Schema.Constraint> =
   & { readonly actor: Key }
   & (Row extends Schema.Struct<infer _Fields> ? Row["Type"] : { readonly value: Row["Type"] })
+
+/** A table belongs to the Schema that made it, so equal arguments must give the very same one. */
+const storedTablesOf = memoize((keys: ActorKeys) =>
+  memoize((table: Schema.Top) => share(keys, table, "the second argument of Actor.storedTable").table)
+)
 
 /**
  * The Schema of an actor's table as a `Migration.state` sees it. It holds the rows of all actors, and each row has its actor's key in
@@ -77,7 +84,7 @@ export const storedTable = <
   table: Table.TableSchema<Row, K, I>,
 ): Table.TableSchema<Schema.Codec<StoredRow<Key, Row>, unknown>, Table.Key> => {
   const { keys } = Contract.contractOf(actor, "the first argument of Actor.storedTable")
-  const shared: object = share(keys, table, "the second argument of Actor.storedTable").table
+  const shared: object = storedTablesOf(keys)(table)
   // It comes from `Table.schema`, with such rows.
   return shared as Table.TableSchema<Schema.Codec<StoredRow<Key, Row>, unknown>, Table.Key>
 }

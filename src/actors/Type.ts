@@ -12,6 +12,7 @@ import type { ActorKey, ActorKeys } from "../model/ActorKey.ts"
 import { contains, type Range } from "../model/Partition.ts"
 import * as Storable from "../model/storable/Storable.ts"
 import * as Table from "../model/Table.ts"
+import { definedBy } from "../model/table/schema.ts"
 import { codeOf, functionOf, wrappingCode } from "../model/table/Selector.ts"
 import { isMutable } from "../replicated/machine/codec/Codecs.ts"
 import { Provided, withoutMarks } from "../replicated/machine/callers/Provided.ts"
@@ -140,6 +141,7 @@ export class Type {
         return wrappingCode("actor", codeOf(keyOf), ofRow, this.states.readsOf(codeOf(keyOf)))
       }),
     })
+    definedBy(actors).layout = this.states.layout
     const message = `the key of "${name}" is now (${keys.shape}), but a key can never change; define another actor`
     const system = Schema.Struct({
       key: Schema.Literals([keys.shape, this.keyWithMarks]).annotate({ message }),

@@ -19,12 +19,13 @@ import {
 import { checkOptions } from "../internal/options.ts"
 import type { ActorKey, ActorKeys } from "../model/ActorKey.ts"
 import * as Table from "../model/Table.ts"
-import type { IndexDefinition } from "../model/table/Definition.ts"
+import type { IndexDefinition, Layout } from "../model/table/Definition.ts"
 import { type AnyRange, checked, compare, type Key, type Part, rangeForms } from "../model/table/Key.ts"
 import { pageOf } from "../model/table/paging.ts"
 import { definedBy } from "../model/table/schema.ts"
 import { type Code, wrappingCode } from "../model/table/Selector.ts"
 import type { TableValue } from "../model/table/value.ts"
+import * as Layouts from "./layouts.ts"
 import type { OwnTable } from "./types.ts"
 
 /** A row of a service's table. */
@@ -36,9 +37,10 @@ export interface SharedRow {
 /** A table of the service. */
 export type SharedTable = Table.Table<SharedRow, Key, Table.Indexes>
 
-/** How a state or a row is stored: a struct with `actor` among its fields, anything else in the field `value`. */
+/** How a state or a row is stored: a plain struct with `actor` among its fields, anything else in the field `value`. */
 export interface Wrapping {
   readonly schema: Schema.Codec<SharedRow, unknown>
+  readonly layout: Layout
   readonly wrap: (actor: ActorKey, value: unknown) => SharedRow
   readonly unwrap: (row: SharedRow) => unknown
   /** Like `unwrap`, but it freezes nothing. */
@@ -47,6 +49,7 @@ export interface Wrapping {
   readonly readsOf: (code: Code) => Code["reads"]
 }
 
+/** A class, a brand or a refinement is none. Stored data depends on that, so this test must never change. */
 const isStruct = (schema: Schema.Top): schema is Schema.Struct<Schema.Struct.Fields> =>
   SchemaAST.isObjects(schema.ast) && schema.ast.encoding === undefined && "mapFields" in schema
 
@@ -70,6 +73,7 @@ export const wrappingOf = ({ schema: actor }: ActorKeys, schema: Schema.Top, wha
     const unwrap = ({ value }: SharedRow) => value
     return {
       schema: codec,
+      layout: Layouts.wrapped,
       wrap: (actor, value) => ({ actor, value }),
       unwrap,
       unwrapThawed: unwrap,
@@ -83,6 +87,7 @@ export const wrappingOf = ({ schema: actor }: ActorKeys, schema: Schema.Top, wha
   const stored: Schema.Top = schema.mapFields((own) => ({ actor, ...guard, ...own }), { unsafePreserveChecks: true })
   return {
     schema: stored as Wrapping["schema"],
+    layout: Layouts.flat(schema.fields),
     wrap: (actor, value) => {
       if (Predicate.isObject(value)) return { ...value, actor }
       throw new TypeError(`${what} must be an object, but is ${Formatter.format(value)}; return the whole new value`)
@@ -137,6 +142,7 @@ export const share = (keys: ActorKeys, own: Schema.Top, what: string): Shared =>
     protected: options.protected === true,
   })
   definedBy(table).ownerLength = Math.max(1, keys.fields.length)
+  definedBy(table).layout = wrapping.layout
   return { ...wrapping, table, keyOf }
 }
 

@@ -6,8 +6,18 @@
 import { Formatter, Schema, type SchemaAST } from "effect"
 import { ofText } from "../hash.ts"
 import { checked, isSame, Key } from "./Key.ts"
-import { type Header, type IndexKeys, noKeys, Row } from "./Rows.ts"
+import { type Header, type IndexKeys, noKeys, Row, type Stored } from "./Rows.ts"
 import { type Code, codeOf, functionOf, type KeyOf, roughFingerprintOf, type Selector } from "./Selector.ts"
+
+/** What the maker of a table knows about how it stores an author's values. It only refuses and explains. */
+export interface Layout {
+  /** Whether a row has nothing but the fields that the maker has put around a value. */
+  readonly isWrapper: (row: Stored) => boolean
+  /** What is wrong with a row that the Schema refuses, if it is in another layout. */
+  readonly misfitOf: (row: Stored) => string | undefined
+  /** Why a migration of these fields would miss the value in such a wrapper, if so. */
+  readonly objectionTo: (fields: ReadonlyArray<string>) => string | undefined
+}
 
 /** Describes rows that have one key in a unique index, because they were stored before it. */
 export const collision = (index: string, indexKey: Key, keys: ReadonlyArray<Key | undefined>): string =>
@@ -136,6 +146,8 @@ export class Definition {
   readonly options: Options
   /** A row's key and its keys in all indexes begin with so many equal parts, which name its owner. Its maker may set this. */
   ownerLength = 0
+  /** Its maker sets this if the rows are its own wrapping of an author's values. */
+  layout: Layout | undefined = undefined
 
   constructor(row: SchemaAST.AST, options: Options) {
     const { indexes = {}, key, unique = {}, weight = () => 1 } = options

@@ -218,7 +218,7 @@ export class TableCodec implements Codec {
     context: Context,
   ): Result.Result<Pair, NotStorable> {
     const load = (stored: Stored): Result.Result<Pair, NotStorable> => {
-      const loaded = this.parts.row.load(stored, undefined, this.within(key, context))
+      const loaded = this.loadRow(key, stored, context)
       const value = loaded === stored && typeof loaded === "object" ? loaded : this.parts.validateAndFreeze(loaded)
       const own = this.definition.keyOf(value)
       if (compare(own, key) === 0) return Result.succeed({ value, stored })
@@ -231,6 +231,29 @@ export class TableCodec implements Codec {
       if (error instanceof EndlessStep) return Result.fail(new CodeFault(error.message, [key]))
       return Result.fail(error instanceof NotStorable ? error.within(key) : new NotStorable(messageOf(error), [key]))
     }
+  }
+
+  private loadRow(key: Key, stored: Stored, context: Context): unknown {
+    try {
+      return this.parts.row.load(stored, undefined, this.within(key, context))
+    } catch (error) {
+      const misfit = error instanceof NotStorable ? this.definition.layout?.misfitOf(stored) : undefined
+      throw misfit === undefined ? error : new NotStorable(misfit)
+    }
+  }
+
+  /** Throws if a further migration of these fields would see only the wrapper of each row in a sample. */
+  checkReach(fields: ReadonlyArray<string>, { contents, header, size }: Rows, context: Context): void {
+    const { layout } = this.definition
+    const objection = layout?.objectionTo(fields)
+    if (layout === undefined || objection === undefined || size === 0) return
+    let mayReach = false
+    contents.sample(sampledRows, (key, row) => {
+      if (row === undefined || mayReach) return
+      const data = Result.try(() => this.migrated(key, row, header.migrations, context))
+      mayReach = Result.isFailure(data) || !layout.isWrapper(data.success)
+    })
+    if (!mayReach) throw new Error(`in ${this.name}, ${objection}`)
   }
 
   /** Throws if it can read no row of a sample. */

@@ -18,7 +18,7 @@ import type { Obstacle } from "../Obstacle.ts"
 import { diff } from "../stored/Patch.ts"
 import { fieldOf, isFields, isRows, pathTo, rowsWithin, withPart } from "../stored/Stored.ts"
 import type { Migration } from "./Migration.ts"
-import { fieldsChangedBy, problemWithReversal, remainderWithout } from "./reversals.ts"
+import { fieldsChangedBy, problemWithReversal, remainderWithout, shareFields, withoutPairs } from "./reversals.ts"
 
 type Convert = (stored: Stored) => Stored
 
@@ -211,14 +211,26 @@ export class Migrations {
     if (rows === undefined || rows === null) return stored
     if (!isRows(rows, "Table")) throw new Error(`${table} is not stored as a table; convert it with Migration.state`)
     const { header } = rows
+    const codec = this.tables().find((codec) => codec.name === table)
+    const fields = this.changedBy(name)
+    if (codec?.definition.layout !== undefined && fields !== undefined && this.isFinal(step, table)) {
+      codec.checkReach(fields, rows, this.context)
+    }
     // No sample can show that a step leaves the keys of all rows as they are.
-    const kept = this.tables().find((codec) => codec.name === table)?.placement.unaffectedBy(
-      this.changedBy(name),
-      header,
-    )
+    const kept = codec?.placement.unaffectedBy(fields, header)
     const stale = Object.keys(header.built).filter((index) => !isNote(index) && kept?.includes(index) !== true)
     const marked = rows.draft({ ...header, migrations: [...header.migrations, name] })
     return withPart(stored, path, without(marked, new Set(stale)))
+  }
+
+  /** Whether the program gets the fields of a step as it leaves them, and the step is no part of a rollback. */
+  private isFinal(step: Migration, table: string): boolean {
+    const usesResult = (later: Migration) =>
+      later.table === undefined
+        ? [...placesIn(later.from), ...placesIn(later.to)].includes(table)
+        : later.table === table && shareFields(later, step)
+    if (this.all.slice(this.all.indexOf(step) + 1).some(usesResult)) return false
+    return withoutPairs(this.all.filter((other) => other.table === table), remainderWithout).includes(step)
   }
 
   /** A step cannot wait for an index. If it needs one that is not complete, it runs again, and gets all of them at once. */

@@ -57,7 +57,8 @@ export const fieldsChangedBy = ({ from, to }: Step): FieldNames => {
   return read && written && [...read, ...written].map((field) => String(field.name))
 }
 
-const shareFields = (one: Step, other: Step): boolean => {
+/** Whether two steps may use a common field. */
+export const shareFields = (one: Step, other: Step): boolean => {
   const [some, others] = [fieldsChangedBy(one), fieldsChangedBy(other)]
   return some === undefined || others === undefined || some.some((name) => others.includes(name))
 }
