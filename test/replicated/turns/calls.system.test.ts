@@ -150,6 +150,17 @@ it.effect.each([[1200, 40], [4800, 40], [3000, 400]] as const)(
     }).pipe(onCluster),
 )
 
+it.effect("a node that drops a long read does not keep the other nodes waiting for it", () =>
+  Effect.gen(function* () {
+    const at = yield* Mill.client
+    const hog = (n: number) => Effect.replicateEffect(Effect.ignore(at(`${n}`).Weigh({ ms: 4800 })), 12)
+    yield* Effect.forkChild(Effect.forEach(Array(6).keys(), hog, { concurrency: 6 }))
+    yield* Effect.sleep("20 seconds")
+    const read = (n: number) => Effect.delay(Effect.timed(at(`new ${n}`).Weigh({ ms: 40 })), 200 + n * 37)
+    const waits = (yield* Effect.forEach(Array(24).keys(), read)).map(([took]) => Duration.toMillis(took))
+    expect(Math.max(...waits)).toBeLessThan(4800 + 700)
+  }).pipe(onCluster))
+
 it.effect.each([["alone", 50], ["after an ordinary call", 0]] as const)(
   "the messages of a bulk call that comes %s: %i run in its own batch",
   ([when, count]) =>

@@ -149,7 +149,7 @@ export const toWriteSet = (last: LoggedPart, joined: string): WriteSet => {
 // set, so every version skips it.
 
 export const Notice = Schema.Struct({
-  _tag: Schema.Literals(["Begins", "Ended", "Late"]),
+  _tag: Schema.Literals(["Begins", "Ended", "Dropped", "Late"]),
   origin: Schema.String,
   run: LongRun,
   /** Names the very call or row that was stopped late. */

@@ -226,6 +226,7 @@ export class Queries {
     if (!turns.mayRun("reads", this.flush)) return
     const slow = waiting.takeSlow()
     if (slow !== undefined && this.isAbandoned(slow)) {
+      this.with.longReads.dropped(slow.runnable)
       timers.after(0, this.flush)
       return slow.then(refused(overdue))
     }

@@ -4,7 +4,7 @@
  * A node is silent while it runs a read, so the client soon sends that read to the next node. Therefore a read first gets only
  * a brief time. If it needs more, its node puts a notice into the log before it runs it, and another one afterwards. In between,
  * long reads wait at all other nodes, so a majority goes on. If two nodes ask at once, the first in the log wins. The second notice
- * tells the others how long the read took, and whether it has overrun.
+ * tells the others how long the read took, and whether it has overrun. Or it says that the node has dropped the read.
  *
  * Long writes alternate with long reads. After a read, no node asks until a write that has waited has had time to get its hold.
  * During a hold, no read begins. After it, readers ask at once, and the next long write waits for their read.
@@ -62,6 +62,8 @@ export class LongReads {
   private cancelHold: (() => void) | undefined
   /** The read that uses this node's claim, while it runs. */
   private running: Runnable | undefined
+  /** The reads that have waited for their turn since this node has had the claim. */
+  private readonly users = new Set<Runnable>()
   /** A notice that was sent again may come twice, and its overrun must count once. */
   private lastEnd: string | undefined
   /** The actor of the latest read that another node has ended, and when. */
@@ -97,9 +99,19 @@ export class LongReads {
   mustWait(runnable: Runnable): boolean {
     if (!this.isLong(runnable)) return false
     if (this.cancelHold !== undefined) return true
-    if (this.hasClaim) return false
-    if (this.claim === "free") this.ask(runnable)
-    return true
+    if (this.hasClaim) this.users.add(runnable)
+    else if (this.claim === "free") this.ask(runnable)
+    return !this.hasClaim
+  }
+
+  /** Notes a long read that is no longer wanted. Unless another one needs the claim, the other nodes must not wait for that. */
+  dropped(runnable: Runnable): void {
+    this.users.delete(runnable)
+    this.with.after(pauseMs, () => {
+      if (this.claim !== "here" || this.users.size > 0) return
+      this.become("ending", noticeTimeoutMs)
+      sendNotice(this.with, { _tag: "Dropped", origin: this.with.origin, run: reportOf(runnable, 0) }, marginMs)
+    })
   }
 
   /** Notes a write set in the log, and its hold if it asks for one. */
@@ -132,11 +144,13 @@ export class LongReads {
     const { lostRuns } = this.with.turns.overruns
     if (_tag === "Begins") lostRuns.begins(origin, run, 0)
     else if (_tag === "Ended") lostRuns.hear(origin, run)
+    else if (_tag === "Dropped") lostRuns.hear(origin, undefined)
   }
 
   /** Takes a notice from the log. */
   hear(notice: Notice): void {
     if (notice._tag === "Ended") this.hearEnd(notice)
+    else if (notice._tag === "Dropped") this.hearDrop(notice)
     else if (this.cancelHold === undefined) this.hearRequest(notice)
   }
 
@@ -182,6 +196,11 @@ export class LongReads {
     }
   }
 
+  private hearDrop({ origin }: Notice): void {
+    this.with.turns.overruns.lostRuns.hear(origin, undefined)
+    if (origin === this.with.origin ? this.claim === "ending" : origin === this.holder) this.become("free")
+  }
+
   private unannouncedLimitOf(runnable: Runnable): number {
     const { machine, turns } = this.with
     const allowedMs = turns.overruns.allowedMs(runnable)
@@ -207,6 +226,7 @@ export class LongReads {
     this.cancelExpiry?.()
     this.claim = claim
     this.holder = undefined
+    this.users.clear()
     this.cancelExpiry = forMs === undefined ? undefined : this.with.after(forMs, () => this.become("free"))
     if (claim === "elsewhere") this.with.turns.deferLongRuns(maxDeferralMs)
     else this.with.turns.endDeferral()
