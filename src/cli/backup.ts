@@ -190,7 +190,12 @@ export const targetOf = Effect.fnUntraced(
       return file
     }
     const { type } = yield* files.stat(file)
-    if (type !== "File") return yield* refuse(type === "Directory" ? "it is a directory" : "it is not a regular file")
+    const holding = type === "Directory" && (yield* files.readDirectory(file)).length > 0
+      ? " that holds other files"
+      : ""
+    if (type !== "File") {
+      return yield* refuse(type === "Directory" ? `it is a directory${holding}` : "it is not a regular file")
+    }
     const start = yield* (yield* files.open(file)).readAlloc(magic.length)
     if (!Option.isNone(start) && !startsLikeBackup(start.value)) return yield* refuse("it exists, and is not a backup")
     return yield* files.realPath(file)

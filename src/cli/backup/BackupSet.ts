@@ -4,8 +4,8 @@
  *
  * @module
  */
-import { existsSync, readFileSync, renameSync, rmSync } from "node:fs"
-import { join } from "node:path"
+import { existsSync, readdirSync, readFileSync, renameSync, rmSync, statSync } from "node:fs"
+import { dirname, join, resolve } from "node:path"
 import { Effect, Schema } from "effect"
 import * as Durable from "../../internal/durable.ts"
 import { problemOf } from "../../internal/files.ts"
@@ -26,6 +26,12 @@ const List = Schema.fromJsonString(
 
 export const isSet = (directory: string): boolean => existsSync(join(directory, listName))
 
+/** Whether a path names a directory that is new, or holds no more than the drafts of interrupted backups. Throws the system's error. */
+export const isVacant = (path: string): boolean =>
+  existsSync(path)
+    ? statSync(path).isDirectory() && readdirSync(path).every((name) => /^synod-\w+\.partial$/.test(name))
+    : path.endsWith("/")
+
 export const nameOf = ({ partition, sha256 }: Member): string => `partition-${partition}-${sha256.slice(0, 12)}`
 
 /** Fails with the problem. */
@@ -35,9 +41,9 @@ export const membersOf = (directory: string): Effect.Effect<ReadonlyArray<Member
     catch: (error) => `${listName}: ${Schema.isSchemaError(error) ? "it is damaged, or too new" : problemOf(error)}`,
   })
 
-/** Turns a directory of files, named by their partitions' numbers, into the set at `target`. Throws the system's error. */
+/** Turns a directory of files, named by their partitions' numbers, into the set at `target`. The draft lies in that if it exists. Throws the system's error. */
 export const commit = (draft: string, members: ReadonlyArray<Member>, target: string, old: ReadonlyArray<Member>) => {
-  const home = old.length === 0 ? draft : target
+  const home = resolve(dirname(draft)) === resolve(target) ? target : draft
   for (const member of members) renameSync(join(draft, `${member.partition}`), join(home, nameOf(member)))
   Durable.sync(home)
   Durable.write(join(draft, listName), `${Schema.encodeSync(List)({ version: 1, members })}\n`)
