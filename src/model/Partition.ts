@@ -42,6 +42,8 @@ export const Partition = Schema.Struct({
   /** The name and the id of its cluster. A restore changes both. */
   name: Schema.String,
   id: Schema.String,
+  /** The ids of the clusters that it was restored from, if any. Earlier releases noted none. */
+  ancestors: Schema.optionalKey(Schema.Array(Schema.String)),
   /** Guests are shown none. */
   members: Schema.Array(Contact),
   /** Rises when its cluster or its members change. */

@@ -14,6 +14,7 @@ import { PartitionRefused, Partitions } from "../../partitions/contract.ts"
 import { awaitSplit, beginSplit, clientOf, identify, reportOf } from "../../partitions/operator/splits.ts"
 import { describeSplit } from "../../partitions/operator/survey.ts"
 import * as Cluster from "../cluster.ts"
+import { allPartitions } from "../deployment.ts"
 import { print, printNotice, progressReporter, showProgress } from "../output.ts"
 import * as Local from "./local.ts"
 
@@ -26,6 +27,9 @@ const whileSilent = { while: (error: unknown) => error instanceof Unavailable, s
 
 const whileHeldUp = "It goes on by itself once that is mended, and this command waits until then. " +
   "You may stop the command, and give the split up with --undo."
+
+/** A restored partition still shows the split of its source, so it is refused. */
+const sourceOf = (number: number) => Effect.andThen(allPartitions, clientOf(number))
 
 /** Watches a split to its end, also while its partition is down. */
 const watch = Effect.fnUntraced(function* (source: Client, target: string) {
@@ -92,7 +96,7 @@ const begin = Effect.fnUntraced(function* (access: Cluster.ClusterAccess, option
 
 /** Splits a partition, or watches the split that it has under way. */
 export const split = Effect.fnUntraced(function* (access: Cluster.ClusterAccess, options: Options) {
-  const source = yield* clientOf(options.number)
+  const source = yield* sourceOf(options.number)
   const { directory: [first], split: underWay } = yield* reportOf(source)
   const { members } = first ?? (yield* identify(source))
   const plan = Option.isNone(options.to) ? Local.planOf(options.directory, members) : undefined
@@ -108,7 +112,7 @@ export const split = Effect.fnUntraced(function* (access: Cluster.ClusterAccess,
 
 /** Gives up the split of a partition, unless it is past its cut. */
 export const undo = Effect.fnUntraced(function* (number: number) {
-  const source = yield* clientOf(number)
+  const source = yield* sourceOf(number)
   const { split } = yield* reportOf(source)
   if (split === null) return yield* refuse(`partition ${number} has no split under way: see synod partitions`)
   const { Undo } = yield* Effect.provideService(Partitions.client, ReplicatedClient, source)

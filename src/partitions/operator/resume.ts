@@ -95,6 +95,33 @@ const checkRanges = Effect.fnUntraced(function* (all: ReadonlyArray<Met>) {
   }
 })
 
+/**
+ * Whether a cluster counts on another one in the place of a partition that serves, and is not just behind. It is behind if it has
+ * missed the end of a `resume`, or if its backup is older than one.
+ */
+const disowns = (one: Met, serving: Met): boolean => {
+  const listed = one.directory.find(({ from }) => from === serving.from)
+  if (listed === undefined || listed.id === serving.cluster.id) return false
+  if (listed.version >= ownerOf(serving.directory, serving.from).version) return true
+  const expected = serving.directory.find(({ from }) => from === one.from)
+  if (expected === undefined || expected.id === ownerOf(one.directory, one.from).id) return false
+  return one.mode === "serving" || one.cluster.ancestors?.includes(expected.id) === true
+}
+
+/** A copy has the ancestors of its source. Joining the two would replace a partition of each. */
+const checkOneDeployment = Effect.fnUntraced(function* (all: ReadonlyArray<Met>) {
+  for (const [one, serving] of Arr.cartesian(all, all.filter(({ mode }) => mode === "serving"))) {
+    if (!disowns(one, serving)) continue
+    return yield* refuse(
+      `the clusters ${one.cluster.name} and ${serving.cluster.name} are not of one deployment: ${one.cluster.name} has cluster ` +
+        `${
+          ownerOf(one.directory, serving.from).name
+        } as its partition ${serving.number}. One may be a copy, or may have ` +
+        "been replaced: name only the partitions of one deployment, or restore all partitions from one backup",
+    )
+  }
+})
+
 /** Whether two partitions would put an actor into different buckets. Without a key that both have tried, their fingerprints decide. */
 const areAtOdds = (one: Samples[number], other: Samples[number]): boolean => {
   if (one.service !== other.service || one.isTentative === true || other.isTentative === true) return false
@@ -199,6 +226,7 @@ export const resume = Effect.fnUntraced(function* (clients: ReadonlyArray<Client
   yield* announceCuts(clients)
   const all = (yield* Effect.forEach(clients, meet, { concurrency: "unbounded" })).sort((a, b) => a.from - b.from)
   yield* checkRanges(all)
+  yield* checkOneDeployment(all)
   const restored = all.filter(({ mode }) => mode === "restored")
   yield* checkKeys(all)
   const [alone] = yield* Effect.filter(restored, (one) => isAlone(one, all))

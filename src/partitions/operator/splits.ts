@@ -24,19 +24,20 @@ export const reportOf = (client: Client) =>
     () => new PartitionRefused({ problem: noPartitions }),
   )
 
-/** The name, the id and the members of a client's cluster. A new one gets its id within moments. */
-export const identify = (client: Client): Effect.Effect<Pick<Partition, "id" | "members" | "name">, Unavailable> =>
+/** What a directory says about a client's cluster. A new one gets its id within moments. */
+export const identify = (client: Client): Effect.Effect<Omit<Partition, "from" | "number" | "version">, Unavailable> =>
   client.status.pipe(
     Effect.flatMap((nodes) => {
       const known = nodes.flatMap(({ status }) => {
         const { cluster, view } = { ...Result.getOrUndefined(status) }
         return view === undefined || typeof cluster?.id !== "string"
           ? []
-          : [{ name: cluster.name, id: cluster.id, view }]
+          : [{ name: cluster.name, id: cluster.id, ancestors: cluster.ancestors, view }]
       })
       const [latest] = known.sort((a, b) => b.view.number - a.view.number)
       if (latest !== undefined) {
-        return Effect.succeed({ name: latest.name, id: latest.id, members: contactsOf(latest.view) })
+        const { ancestors, id, name, view } = latest
+        return Effect.succeed({ name, id, ...ancestors.length > 0 && { ancestors }, members: contactsOf(view) })
       }
       const [failure] = Arr.getFailures(nodes.map(({ status }) => status))
       return failure ??
