@@ -31,6 +31,8 @@ const [error, epoch] = [PartitionRefused, Schema.Natural]
 export const Partitions = ReplicatedService.contract(serviceName, {
   rpcs: RpcGroup.make(
     Rpc.make("Report", { success: Wire.Report }).annotate(ReadOnly, true).annotate(ForOperators, false),
+    // Answers only once the node has passed the checks at its start.
+    Rpc.make("Serves", { success: Schema.Boolean }).annotate(ReadOnly, true),
     // Exchanges directories. The target of a split begins to serve when it finds itself in one.
     Rpc.make("Learn", { payload: { directory: Directory }, success: Directory }),
     // Takes the samples of new types of actors. The first partition also gets those of the others.

@@ -16,6 +16,9 @@ import * as ReplicatedService from "../replicated/ReplicatedService.ts"
 /** The procedure by which a type of actor takes messages from other partitions. */
 export const acceptLetters = "~letters.Accept"
 
+/** The procedure by which an operator mends the counters of channels. */
+export const realignLetters = "~letters.Realign"
+
 /** The partition that such a call comes from. */
 export const Sender = Schema.Struct({ from: Bucket, id: Schema.String })
 
@@ -80,7 +83,7 @@ export const Procedures = RpcGroup.make(
     payload: Range,
     success: Schema.Struct({ sent: Schema.Array(Sent), received: Schema.Array(Counter) }),
   }).annotate(ReadOnly, true),
-  Rpc.make("~letters.Realign", { payload: { counters: Schema.Array(Correction) } }),
+  Rpc.make(realignLetters, { payload: { counters: Schema.Array(Correction) } }),
 ).annotateRpcs(Internal, true).annotateRpcs(ForOperators, true)
 
 export type Procedures = RpcGroup.Rpcs<typeof Procedures>

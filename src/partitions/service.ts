@@ -107,6 +107,8 @@ export const service = ReplicatedService.implement(Partitions, {
       return [state, { number, mode, from, directory, split, problem }]
     },
 
+    Serves: (state, _, { partition }) => Effect.succeed([state, partition?.mode === "serving"]),
+
     *Learn(state, heard, { partition, restoreIndex = 0 }) {
       const directory = merge(state.directory, heard.directory)
       if (directory.some(({ id }) => id === state.incoming?.target)) {

@@ -175,10 +175,17 @@ export const PartitionsModule: Context.Reference<Effect.Effect<Partitions>> = Co
 )
 
 /** The node's work for its partition. */
-const tasksOf = ({ run }: Partitions, services: Services, { secret, token }: Settings) =>
+const tasksOf = ({ run }: Partitions, services: Services, { secret, token }: Settings, reach: Reach) =>
   Layer.effectDiscard(
     Members.use(({ book, identity, self }) =>
-      run(services, { id: self.id, clusterId: () => identity().id, view: () => book.view, secret, token })
+      run(services, {
+        id: self.id,
+        clusterId: () => identity().id,
+        view: () => book.view,
+        transportTo: atClientPort(reach),
+        secret,
+        token,
+      })
     ),
   )
 
@@ -243,7 +250,7 @@ export const layer = (options: Options, fixed?: LogProtocol) =>
     const routes = yield* routesOf(options, deferred)
     return singletonsOf(options, reach, partitions).pipe(
       Layer.provide(clients),
-      Layer.provide(partitions === undefined ? Layer.empty : tasksOf(partitions, services, settings)),
+      Layer.provide(partitions === undefined ? Layer.empty : tasksOf(partitions, services, settings, reach)),
       Layer.provide([Layer.succeed(OwnRoutes, routes), Layer.succeed(NodeServices, options.services)]),
       Layer.provide(deferred.connect),
       Layer.provideMerge(clientOf(settings, reach, isFixed)),

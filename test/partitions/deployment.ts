@@ -4,6 +4,7 @@ import { Rpc, RpcGroup } from "effect/rpc"
 import { TestConsole } from "effect/testing"
 import { expect, it } from "vitest"
 import { Actor, type Migration, ReadOnly, ReplicatedClient, WebSocketClient } from "@synod/synod"
+import { isSet } from "../../src/cli/backup/BackupSet.ts"
 import { run } from "../../src/cli/command.ts"
 import { Extensions } from "../../src/cli/Extensions.ts"
 import type { Services } from "../../src/serve/services.ts"
@@ -57,8 +58,13 @@ export const launch = Effect.fnUntraced(function* (services: Services, ...args: 
   return { fiber: yield* Effect.forkScoped(Effect.provide(run(args), context)), said: Effect.provide(said, context) }
 })
 
-export const start = Effect.fnUntraced(function* (cluster: string, more: object = {}, services: Services = [purses()]) {
-  const [port, scope] = [freePorts(), yield* Scope.fork(yield* Effect.scope)]
+export const start = Effect.fnUntraced(function* (
+  cluster: string,
+  more: object = {},
+  services: Services = [purses()],
+  port: number = freePorts(),
+) {
+  const scope = yield* Scope.fork(yield* Effect.scope)
   const [address, members] = [`127.0.0.1:${port + 100}`, `a=127.0.0.1:${port}:${port + 100}`]
   const own = { cluster, node: "a", members, directory: temporaryDirectory(), disk: "new" }
   const settings = { ...own, secret: "x".repeat(32), token, operatorToken, ...more }
@@ -68,6 +74,7 @@ export const start = Effect.fnUntraced(function* (cluster: string, more: object 
   const [client, purse] = [Context.get(context, ReplicatedClient), yield* Effect.provide(Purse.client, context)]
   return {
     address,
+    port,
     client,
     context,
     purse,
@@ -92,11 +99,17 @@ export const splitOff = Effect.fnUntraced(function* (source: Node) {
 
 export const startTwo = Effect.flatMap(start("zero"), (zero) => Effect.zip(Effect.succeed(zero), splitOff(zero)))
 
-export const restore = Effect.fnUntraced(function* (from: string, partition: number, services?: Services) {
-  const [directory, cluster] = [temporaryDirectory(), `restored-${partition}`]
+/** A restored cluster needs another name than its source. */
+let restores = 0
+
+/** `at` is a stopped node, whose address the new one takes. */
+export const restore = Effect.fnUntraced(function* (from: string, partition: number, services?: Services, at?: Node) {
+  const directory = temporaryDirectory()
+  const cluster = `restored-${partition}-${++restores}`
   const target = ["--cluster", cluster, "--node", "a", "--directory", directory]
-  yield* succeed("restore", "--from", from, "--partition", `${partition}`, ...target)
-  return yield* start(cluster, { directory, disk: "existing" }, services)
+  const part = isSet(from) ? ["--partition", `${partition}`] : []
+  yield* succeed("restore", "--from", from, ...part, ...target)
+  return yield* start(cluster, { directory, disk: "existing" }, services, at?.port)
 })
 
 export const resume = (nodes: ReadonlyArray<Node>, ...flags: ReadonlyArray<string>) =>

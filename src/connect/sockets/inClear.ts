@@ -6,7 +6,7 @@
  */
 import { builtin } from "../../internal/builtin.ts"
 import { wrongPort } from "../../model/Location.ts"
-import { clusterHeader } from "../../replicated/wire/http.ts"
+import { ancestorsHeader, clusterHeader } from "../../replicated/wire/http.ts"
 import { routeAt, withoutQuery } from "../../replicated/wire/urls.ts"
 
 const { get } = builtin("node:http")
@@ -32,8 +32,8 @@ export const leavesMachine = ({ localAddress, remoteAddress = "" }: Ends): boole
 
 /** The possible results of `ask`. */
 export interface Outcomes {
-  /** The node speaks HTTP without TLS, and may have named its cluster. */
-  readonly plain: (ends: Ends, clusterId: unknown) => void
+  /** The node speaks HTTP without TLS, and may have named its cluster and that one's ancestors. */
+  readonly plain: (ends: Ends, clusterId: unknown, ancestors: ReadonlyArray<string>) => void
   readonly failed: (failure: Error) => void
   /** The node answered, and seems to require TLS. */
   readonly secured: (status: number) => void
@@ -57,8 +57,11 @@ export const ask = (url: string, withinMs: number, { failed, plain, secured }: O
       return end(() => failed(new Error(wrongPort)))
     }
     const { localAddress, remoteAddress } = socket
+    const ancestors = headers[ancestorsHeader]?.toString().split(",") ?? []
     end(() =>
-      isElsewhere(statusCode) ? secured(statusCode) : plain({ localAddress, remoteAddress }, headers[clusterHeader])
+      isElsewhere(statusCode)
+        ? secured(statusCode)
+        : plain({ localAddress, remoteAddress }, headers[clusterHeader], ancestors)
     )
   })
   request.on("error", (failure) => end(() => failed(failure)))

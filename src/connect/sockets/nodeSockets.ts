@@ -96,8 +96,9 @@ class SocketTransport implements Transport {
     const isProbed = clusterId === undefined && this.#probed?.readyState === WebSocket.CONNECTING
     if (!hasSecret || isSecure(at) || isProbed) return this.open(listener, at, clusterId)
     let close = InClear.ask(at, SocketProtocol.welcomeMs, {
-      plain: (ends, named) => {
-        if (clusterId !== undefined && named !== clusterId) return listener.lost("it is not a node of this cluster")
+      plain: (ends, named, ancestors) => {
+        const isMeant = named === clusterId || ancestors.some((ancestor) => listener.heirOf?.includes(ancestor))
+        if (clusterId !== undefined && !isMeant) return listener.lost("it is not a node of this cluster")
         this.warn(ends)
         this.#probed = this.dialOutOfStep(at)
         close = this.open(listener, at, clusterId, this.#probed)

@@ -17,7 +17,7 @@ import type { Compiled, Procedure } from "../../replicated/machine/service/Proce
 import type { OwnPartition } from "../../replicated/machine/service/Service.ts"
 import type { Status } from "../../replicated/wire/Status.ts"
 import { Partitions } from "../contract.ts"
-import { acceptLetters, Sender } from "../letters.ts"
+import { acceptLetters, realignLetters, Sender } from "../letters.ts"
 import { whyIdle } from "../names.ts"
 import type { Samples, State } from "../state.ts"
 import { checkPlacement } from "./checkPlacement.ts"
@@ -108,8 +108,7 @@ export class PartitionState implements Ownership {
     const { own, state: { heldFor, hold, split } } = this
     if (own === undefined && split?.phase !== "frozen") return undefined
     if (service.name === Partitions.name) return this.obstacleToOwn(asked)
-    // An operator compares and repairs the channels of a restored partition before it serves.
-    const isRepair = own?.mode === "restored" && procedure?.isForOperators === true
+    const isRepair = procedure?.isForOperators === true && this.awaitsRepair(procedure, asked)
     const bucket = asked.payload === undefined ? undefined : procedure?.bucketOf?.(asked.payload)
     const refusal = own === undefined || isRepair ? undefined : this.refusalOf(own, service, bucket, asked)
     if (refusal !== undefined) return refusal
@@ -141,6 +140,7 @@ export class PartitionState implements Ownership {
     const { own, state: { samples } } = this
     if (own === undefined) return []
     if (own.mode === "replaced") return [`this partition ${whyIdle.replaced}`]
+    if (this.unchecked?.awaitsOperator === true) return [this.unchecked.why]
     return Array.from(machine.services.values()).flatMap(({ service }) => {
       if (mayReplace(service, samples, machine, machine.records)) return [unconfirmed(service)]
       const why = this.whyUnplaced(service)
@@ -174,10 +174,17 @@ export class PartitionState implements Ownership {
     return strays.map((text) => ({ fails: acceptable !== undefined, text }))
   }
 
-  /** Partitions ask each other during their checks, so only the pages of a split wait for those. */
+  /** An operator compares and repairs the channels of a partition before it serves again. */
+  private awaitsRepair({ isReadOnly }: Procedure, { procedure }: Asked): boolean {
+    if (this.own?.mode === "restored") return true
+    return this.isChecking && this.unchecked?.awaitsOperator === true && (isReadOnly || procedure === realignLetters)
+  }
+
+  /** Partitions ask each other during their checks, so few of their requests wait for those. */
   private obstacleToOwn({ procedure }: Asked): Obstacle | undefined {
     const { unchecked } = this
-    return procedure === "Receive" || (procedure === "Report" && unchecked === unidentified) ? unchecked : undefined
+    if (procedure === "Receive" || procedure === "Serves") return unchecked
+    return procedure === "Report" && unchecked === unidentified ? unchecked : undefined
   }
 
   private refusalOf(

@@ -126,6 +126,11 @@ export class LocalPartition implements Observer {
     this.checked({ why, isLasting: true })
   }
 
+  /** The node serves nobody but an operator, until it is admitted. */
+  withhold(why: string): void {
+    if (this.machine.unchecked?.why !== why) this.checked({ why, isLasting: true, awaitsOperator: true })
+  }
+
   /** Begins a transfer, which follows the log until the scope closes. */
   transfer(kind: "copy" | "remove", range: Range): Effect.Effect<Transfer, never, Scope.Scope> {
     return Effect.suspend(() => whileIn(this.transfers, new Transfer(this.machine, kind, range)))

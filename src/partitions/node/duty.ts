@@ -8,6 +8,7 @@ import { messageOf } from "../../internal/messageOf.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import type { Partition } from "../../model/Partition.ts"
 import type { View } from "../../model/View.ts"
+import type { TransportTo } from "../../replicated/client/Discovery.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import type { ClientPartitions } from "../../replicated/client/ReplicatedClientService.ts"
 import type { Credentials } from "../state.ts"
@@ -20,6 +21,8 @@ export interface Node {
   /** `null` until the log has decided on one. */
   readonly clusterId: () => string | null
   readonly view: () => View
+  /** Reaches a node of any cluster. */
+  readonly transportTo: TransportTo
   readonly secret: Redacted.Redacted
   readonly token: Option.Option<Redacted.Redacted>
 }

@@ -29,6 +29,12 @@ export interface Listener {
    * follows. Not called when the client itself closes the connection.
    */
   readonly lost: (problem: string | TokenRefused) => void
+  /**
+   * A cluster that was restored from one of these ids is no stranger either.
+   *
+   * @internal
+   */
+  readonly heirOf?: ReadonlyArray<string>
 }
 
 /** A way to reach a node. */

@@ -12,7 +12,7 @@ import type { Timers } from "../../internal/time/Timers.ts"
 import * as Identity from "../../model/Identity.ts"
 import { printable } from "../../network/websocket/throttledWarnings.ts"
 import { path } from "../wire/frames.ts"
-import { clusterHeader, type HeaderFields } from "../wire/http.ts"
+import { ancestorsHeader, clusterHeader, type HeaderFields } from "../wire/http.ts"
 import { root as tablesPath } from "../wire/rows.ts"
 import { headerIn, isShownBy } from "../wire/token.ts"
 import { withoutNode, withoutQuery } from "../wire/urls.ts"
@@ -290,9 +290,11 @@ export class Guesses {
 // ---------------------------------------------------------------------------------------------------------------------
 // The header `Synod-Cluster`. It lets clients of the HTTP API keep to one cluster, whoever answers at an address.
 
-/** The headers of every answer: the id of the node's cluster, once it has one. */
+/** The headers of every answer: the id of the node's cluster, once it has one, and those of its ancestors. */
 export const clusterHeadersOf = (own: Identity.Identity | undefined): HeaderFields =>
-  own === undefined || own.id === null ? {} : { [clusterHeader]: own.id }
+  own === undefined || own.id === null
+    ? {}
+    : { [clusterHeader]: own.id, ...own.ancestors.length > 0 && { [ancestorsHeader]: own.ancestors.join() } }
 
 /** Refuses a request that names a cluster, unless the node knows that to be its own. */
 const onCluster = ({ headers }: RequestHead, own: Identity.Identity | undefined): Verdict | undefined => {

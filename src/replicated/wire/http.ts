@@ -12,6 +12,9 @@ export type HeaderFields = Readonly<Record<string, string>>
 
 export const clusterHeader = "synod-cluster"
 
+/** Lists the ids of the clusters that a node's own was restored from, with commas between them. */
+export const ancestorsHeader = "synod-ancestors"
+
 /** A request that has arrived completely. The names of its headers are in lower case. */
 export interface DirectRequest {
   readonly headers: HeaderFields
