@@ -150,6 +150,19 @@ it.effect.each([[1200, 40], [4800, 40], [3000, 400]] as const)(
     }).pipe(onCluster),
 )
 
+it.effect.each([[400, 1000], [1000, 3000]] as const)(
+  "an actor whose runs of %i ms keep coming passes a call of %i ms only once",
+  ([ms, ownMs]) =>
+    Effect.gen(function* () {
+      const at = yield* Mill.client
+      yield* Effect.forkChild(Effect.replicateEffect(at("busy").Grind({ ms }), 60))
+      const call = Effect.timed(at("healthy").Polish({ ms: ownMs }))
+      const waits = (yield* Effect.replicateEffect(call, 4)).map(([took]) => Duration.toMillis(took) - ownMs)
+      // Both get half of the time, so it may wait for as long as it runs itself.
+      expect(Math.max(...waits)).toBeLessThan(2 * ownMs + 2 * ms)
+    }).pipe(onCluster),
+)
+
 it.effect("a node that drops a long read does not keep the other nodes waiting for it", () =>
   Effect.gen(function* () {
     const at = yield* Mill.client

@@ -6,13 +6,15 @@
 import { crowdOf, type Runnable } from "../../machine/run/Runnable.ts"
 import type { Costs, Named } from "./Costs.ts"
 import { type ShortTries, shortTryMs } from "./ShortTries.ts"
-import { togetherMs } from "./times.ts"
+import { briefMs, togetherMs } from "./times.ts"
 
 export class SlowLanes {
   /** The end of the slow run before a request first asked for a turn. It asks again after a short try. */
   private readonly cameAfterMs = new WeakMap<Named, number>()
-  /** The groups that have had a turn since the latest long run. */
-  private readonly served = new Set<string>()
+  /** The latest long run, and the groups that have had a turn since. */
+  private latestLong = { ms: 0, served: new Set<string>() }
+  /** Whether the run that has the turn has passed another. */
+  private hasPassed = false
   private readonly costs: Costs
   private readonly shortTries: ShortTries
 
@@ -59,19 +61,25 @@ export class SlowLanes {
   }
 
   /**
-   * Whether a run may pass a long one whose turn it is. Each group may do that once, with a much shorter run. Shares alone would let
-   * it wait for several long runs: those move the lead, and each leader knows only what the groups have used there.
+   * Whether a run may pass a long one whose turn it is. Between two long runs, each group may do that once, with a run that is much
+   * shorter than both. Shares alone would let it wait for several: long runs move the lead, and each leader knows only what the
+   * groups have used there.
    */
   mayPass(runnable: Runnable, long: Runnable): boolean {
-    return !this.served.has(this.groupOf(runnable)) && 2 * this.likelyMsOf(runnable) <= this.likelyMsOf(long)
+    const { ms, served } = this.latestLong
+    return !served.has(this.groupOf(runnable)) && 2 * this.likelyMsOf(runnable) <= Math.min(ms, this.likelyMsOf(long))
   }
 
-  noteTurn(runnable: Runnable): void {
-    this.served.add(this.groupOf(runnable))
+  noteTurn(runnable: Runnable, hasPassed: boolean): void {
+    this.latestLong.served.add(this.groupOf(runnable))
+    this.hasPassed = hasPassed
   }
 
-  noteLongRun(): void {
-    this.served.clear()
+  /** Notes a slow run at any node. One that has passed allows no further pass, and nor does a first try that was stopped. */
+  noteRun(ms: number, hasEnded: boolean): void {
+    const isLong = ms >= (hasEnded ? briefMs : 2 * briefMs)
+    if (isLong && !this.hasPassed) this.latestLong = { ms, served: new Set() }
+    this.hasPassed = false
   }
 
   /** A run has ended. If it comes again, as a live query does, it counts as new. */

@@ -292,7 +292,7 @@ export class Turns {
     this.shortTries.ran(runnable)
     if (ms < slowMs) return
     if (hasEnded) this.lanes.forget(runnable)
-    if (ms >= briefMs) this.lanes.noteLongRun()
+    this.lanes.noteRun(ms, hasEnded)
     if (2 * ms >= this.longestRunMs) {
       this.longest = { ms: Math.max(ms, this.longestRunMs), untilMs: this.nowMs() + rememberedMs }
     }
@@ -416,7 +416,8 @@ export class Turns {
       const { runnable } = lane.first.item
       const waitMs = this.mustDefer(runnable) ? 0 : this.beginMs(runnable) - this.nowMs()
       if (waitMs < epsilonMs) {
-        this.offerTo(this.lanePassing(runnable) ?? lane, -Infinity)
+        const passing = this.lanePassing(runnable)
+        this.offerTo(passing ?? lane, -Infinity, passing !== undefined)
         continue
       }
       const pauseEndsMs = this.pauseEndMs(runnable)
@@ -434,13 +435,17 @@ export class Turns {
   }
 
   /** Offers the turn to the first ticket of a lane, or sets that aside. */
-  private offerTo(lane: Lane<Ticket>, pauseEndsMs: number): void {
+  private offerTo(lane: Lane<Ticket>, pauseEndsMs: number, isPassing = false): void {
     const ticket = lane.first.item
     const isDeferred = this.mustDefer(ticket.runnable)
     if (isDeferred) this.deferral?.tickets.push(ticket)
-    if (!isDeferred && ticket.offer()) this.beginTurn(ticket, pauseEndsMs)
-    // A suspended lane is not charged.
-    else this.tickets.suspend(lane)
+    if (!isDeferred && ticket.offer()) {
+      this.lanes.noteTurn(ticket.runnable, isPassing)
+      this.beginTurn(pauseEndsMs)
+    } else {
+      // A suspended lane is not charged.
+      this.tickets.suspend(lane)
+    }
     this.tickets.shift(lane)
   }
 
@@ -455,8 +460,7 @@ export class Turns {
     return nowMs + 2 * this.turnMsOf(runnable) <= untilMs && this.beginMs(runnable) - nowMs < epsilonMs
   }
 
-  private beginTurn({ runnable }: Ticket, pauseEndsMs: number): void {
-    this.lanes.noteTurn(runnable)
+  private beginTurn(pauseEndsMs: number): void {
     this.pauseEndsMs = pauseEndsMs
     this.turnEndsMs = this.nowMs() + turnMs
     this.hasDeferred = false
