@@ -63,12 +63,9 @@ export interface Hold {
 
 const nameOf = ({ actor, cohort, procedure }: Runnable): string => `${procedure} ${actor} ${cohort}`
 
-/** The warning about a slow run. Users cannot change the procedures that move messages between partitions. */
-export const warningOf = ({ actor, procedure }: Pick<Runnable, "actor" | "procedure">, ms: number): string => {
+const warningOf = ({ actor, procedure }: Runnable, ms: number): string => {
   const run = actor === "" ? procedure : `${procedure} for ${actor}`
-  const cure = procedure.includes(".~letters.")
-    ? "it is Synod's own, so look for very large messages or a busy machine"
-    : "split its work into messages, or move it into a job"
+  const cure = "split its work into messages, or move it into a job"
   return `a run of ${run} took ${(ms / 1000).toFixed(1)} s, and all other writes waited; ${cure}`
 }
 
