@@ -64,7 +64,7 @@ export type StoredRow<Key, Row extends Schema.Constraint> =
   & (Row extends Schema.Struct<infer _Fields> ? Row["Type"] : { readonly value: Row["Type"] })
 
 /** A table belongs to the Schema that made it, so equal arguments must give the very same one. */
-const storedTablesOf = memoize((keys: ActorKeys) =>
+const storedTablesOf = /* @__PURE__ */ memoize((keys: ActorKeys) =>
   memoize((table: Schema.Top) => share(keys, table, "the second argument of Actor.storedTable").table)
 )
 
