@@ -100,3 +100,21 @@ it("a quick item passes a crowd whose cost became known after it had arrived", (
   queue.push("quick", { procedure: "", ms: 0.1 })
   expect(take(queue)?.lane).toBe("quick")
 })
+
+it.each([1, 5])("a long item waits for its own cost, however many lanes keep %i procedures busy", (procedures) => {
+  const queue = make()
+  const push = (lane: string) =>
+    queue.push(
+      lane,
+      lane === "long" ? { procedure: "0", ms: 3000 } : { procedure: `${Number(lane) % procedures}`, ms: 30 },
+    )
+  for (const lane of [...Array(20).keys(), "long"]) push(String(lane))
+  const taken = Array.from({ length: 1000 }, () => {
+    const { lane } = take(queue)!
+    push(lane)
+    return lane === "long" ? "L" : "s"
+  })
+  const between = taken.join("").split("L").slice(1, -1).map(({ length }) => length)
+  expect(between.length).toBeGreaterThan(5)
+  for (const count of between) expect(Math.abs(count - 100)).toBeLessThanOrEqual(procedures)
+})

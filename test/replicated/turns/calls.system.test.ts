@@ -145,8 +145,26 @@ it.effect.each([[1200, 40], [4800, 40], [3000, 400]] as const)(
       yield* at("sender").Spread({ ms })
       const call = Effect.delay(Effect.timed(at("healthy").Polish({ ms: ownMs })), 200)
       const waits = (yield* Effect.replicateEffect(call, 24)).map(([took]) => Duration.toMillis(took) - ownMs)
-      // Besides the run, there are first tries, and the time in which clients find the next leader.
-      expect(Math.max(...waits)).toBeLessThan(ms + 600)
+      // Besides the run, clients must find the next leader, and first tries get as much time as the call has had.
+      expect(Math.max(...waits)).toBeLessThan(ms + 560 + ownMs)
+    }).pipe(onCluster),
+)
+
+it.effect.each([[1, 500], [1, 2000], [4, 2000]] as const)(
+  "beside 20 actors that keep %i procedures busy with runs of 30 ms, calls of %i ms wait for about their own time",
+  ([procedures, ownMs]) =>
+    Effect.gen(function* () {
+      const at = yield* Mill.client
+      for (let n = 0; n < 20; n++) {
+        const { Grind, Hurry, Polish, Sift } = at(`busy ${n}`)
+        const run = [Grind, Hurry, Polish, Sift][n % procedures]!
+        yield* Effect.forkChild(Effect.replicateEffect(run({ ms: 30 }), 60))
+      }
+      yield* Effect.sleep(2000)
+      const waitFor = (ms: number) =>
+        Effect.map(Effect.timed(at("healthy").Grind({ ms })), ([took]) => Duration.toMillis(took) - ms)
+      const waits = yield* Effect.forEach([ownMs, ownMs, ownMs, 0, 0, 0], waitFor)
+      expect(Math.max(...waits)).toBeLessThan(2 * ownMs + 1000)
     }).pipe(onCluster),
 )
 

@@ -5,6 +5,9 @@
  * first if all lanes ran at once. So a quick item passes any number of slower ones, and none waits for ever. Items that cost
  * nothing leave in the order of their arrival.
  *
+ * By that rule alone, a long item would wait for its own cost times the number of busy lanes. So long items queue apart by
+ * their size, and wait only until all smaller ones together have had as much time.
+ *
  * @module
  */
 import { violated } from "../../../internal/invariant.ts"
@@ -55,20 +58,30 @@ const maxCorrections = 256
 /** A slice ends by then. The other items that it has taken have not run, and a slow one waits elsewhere from now on. */
 const maxCorrectedMs = slowMs
 
+/** Items below this cost have size 0. Each further size costs four times as much. */
+const longMs = 4 * slowMs
+
+const sizeOf = (costMs: number): number => costMs < longMs ? 0 : 1 + Math.floor(Math.log2(costMs / longMs) / 2)
+
 const byEnd = <A>(a: Place<A>, b: Place<A>): number => a.endMs - b.endMs || a.arrival - b.arrival
 
 function* nodesOf<A>({ first }: Lane<A>): Generator<Node<A>> {
   for (let node: Node<A> | undefined = first; node !== undefined; node = node.next) yield node
 }
 
-/** The lanes whose first items are for one procedure. */
+/** The lanes whose first items are for one procedure, and of one size. */
 class Procedure<A> {
+  readonly size: number
   usedMs = 0
   /** The time that each lane would have had if all ran at once. */
   sharedMs = 0
   readonly places = Tree.loader<Place<A>>(byEnd)<true>([], [])
   /** The `endMs` of each lane's latest item. */
   readonly ends = new Recent<number>(maxDebtors)
+
+  constructor(size: number) {
+    this.size = size
+  }
 
   get first(): Place<A> {
     return this.places.minKey() ?? violated("a procedure waits without a lane")
@@ -221,14 +234,21 @@ export class FairQueue<A> {
 
   private charge({ costMs, endMs, lane, procedure }: Place<A>): void {
     this.usedMs = procedure.usedMs
-    procedure.usedMs += costMs
+    procedure.usedMs += procedure.size === 0 ? costMs : costMs / this.shareOf(procedure)
     procedure.sharedMs += costMs / procedure.places.size
     procedure.ends.set(lane.name, endMs)
   }
 
+  /** A procedure's share is that of all smaller ones together. */
+  private shareOf({ size }: Procedure<A>): number {
+    return Math.max(1, this.waiting.values().filter((other) => other.size < size).toArray().length)
+  }
+
   private procedureOf(item: A, costMs: number): Procedure<A> {
-    const name = this.weights.procedureOf(item, costMs)
-    const procedure = this.procedures.get(name) ?? new Procedure()
+    const size = sizeOf(costMs)
+    const base = this.weights.procedureOf(item, costMs)
+    const name = size === 0 ? base : `size ${size} ${base}`
+    const procedure = this.procedures.get(name) ?? new Procedure(size)
     this.procedures.set(name, procedure)
     return procedure
   }
