@@ -10,11 +10,11 @@ import { messageOf, textOfCause } from "../internal/messageOf.ts"
 import { checkOptions } from "../internal/options.ts"
 import { undecodable } from "../internal/private/effect.ts"
 import type { ReplicatedClient } from "../replicated/mod.ts"
-import { maxReasonLength, maxRowsPerCall } from "../services/limits.ts"
+import { maxReasonLength } from "../services/limits.ts"
 import { type Failure, isDurable, nameOf, type Outcome } from "../services/stores/queue/procedures.ts"
 import { Queues } from "../services/stores/queue/service.ts"
 import { leaseMsOf, toMs } from "../services/stores/rows.ts"
-import { keepRenewing, orOlder, retryThroughOutage, untilClosed } from "./calls.ts"
+import { asPurged, keepRenewing, orOlder, retryThroughOutage, untilClosed, whileMore } from "./calls.ts"
 import * as Signals from "./Signals.ts"
 import { withinLimit } from "./workflow/json.ts"
 import { currentRun, offerFor } from "./workflow/Run.ts"
@@ -84,7 +84,11 @@ const make = Effect.fnUntraced(function* ({ lease = "2 minutes" }: Options) {
   }, (polled) => retryThroughOutage(Effect.uninterruptible(polled)))
 
   const sweep = (ended: "Completed" | "Failed", age: Duration.Duration) =>
-    Effect.repeat(queues.Sweep({ ended, ageMs: toMs(age) }), { while: (swept) => swept === maxRowsPerCall })
+    Effect.map(queues.Sweep({ ended, ageMs: toMs(age) }), asPurged)
+
+  /** A failed job keeps its value, which may be large. Only the steps of `Purge` end by size. */
+  const purgeFailed = (age: Duration.Duration) =>
+    orOlder(queues.Purge({ state: "failed", olderThanMs: toMs(age) }), () => sweep("Failed", age))
 
   return PersistedQueue.PersistedQueueStore.of({
     offer: ({ deduplicate, delay, element, id, isCustomId: isNamed, name: queue }) => {
@@ -112,8 +116,8 @@ const make = Effect.fnUntraced(function* ({ lease = "2 minutes" }: Options) {
       return yield* line.withPermit(signals.until(taker.name, poll(taker)))
     }, (taken) => orStoreError(taken)),
     cleanup: Effect.fnUntraced(function* ({ failedTimeToLive, timeToLive }) {
-      yield* orStoreError(sweep("Completed", timeToLive))
-      if (failedTimeToLive !== undefined) yield* orStoreError(sweep("Failed", failedTimeToLive))
+      yield* orStoreError(Effect.repeat(sweep("Completed", timeToLive), whileMore))
+      if (failedTimeToLive !== undefined) yield* orStoreError(Effect.repeat(purgeFailed(failedTimeToLive), whileMore))
     }),
   })
 })

@@ -1,10 +1,11 @@
 /** The stores list and delete large rows a few at a time, so no call holds up a node. */
 import { expect, it } from "@effect/vitest"
-import { Effect } from "effect"
-import { KeyValueStore } from "effect/persistence"
-import type { ReplicatedClient } from "@synod/synod"
+import { Duration, Effect } from "effect"
+import { KeyValueStore, PersistedQueue } from "effect/persistence"
+import { ReplicatedClient } from "@synod/synod"
 import { TestCluster } from "@synod/synod/testing"
 import * as Store from "../../src/effect/KeyValueStore.ts"
+import * as QueueStore from "../../src/effect/PersistedQueueStore.ts"
 import { Shards } from "../../src/services/stores/cluster/service.ts"
 import { Values } from "../../src/services/stores/keyValue.ts"
 import { Queues } from "../../src/services/stores/queue/service.ts"
@@ -30,6 +31,25 @@ test("a queue lists and purges large jobs a few at a time", function* () {
     expect([jobs.length, rest.jobs.length, rest.next]).toEqual([3, 2, null])
   }
   expect(yield* twice(Purge({ state: "ready" }))).toEqual(inTwoSteps)
+})
+
+test("the cleanup of a queue deletes large failed jobs a few at a time", function* () {
+  const [client, { Add, Claim, Fail, List }] = [yield* ReplicatedClient, yield* Queues.client]
+  for (const id of ids) {
+    yield* Add({ queue: "mail", id, json, isNamed: false, delayMs: 0, replacesEnded: false })
+    const { ticket } = (yield* Claim({ queue: "mail", maxAttempts: 1, leaseMs: 60_000 }))!
+    yield* Fail({ ticket, outcome: { _tag: "Failed" }, reason: "bounced" })
+  }
+  const isLeft: Array<boolean> = []
+  const look = Effect.map(Effect.orDie(List({})), ({ jobs }) => isLeft.push(jobs.length > 0))
+  yield* PersistedQueue.PersistedQueueStore.use(({ cleanup }) =>
+    cleanup({ timeToLive: Duration.zero, failedTimeToLive: Duration.zero })
+  ).pipe(
+    Effect.provide(QueueStore.layer()),
+    Effect.provideService(ReplicatedClient, { ...client, call: (asked) => Effect.tap(client.call(asked), look) }),
+  )
+  // The first call is for completed jobs.
+  expect(isLeft).toEqual([true, true, false])
 })
 
 test("large executions are listed and purged a few at a time", function* () {
