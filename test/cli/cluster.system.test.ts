@@ -167,7 +167,7 @@ describe("synod start", () => {
         "--nodes",
         cluster.nodes,
         "--lease",
-        "1 second",
+        "5 seconds",
         "backup",
         "--",
         "sh",

@@ -1,40 +1,48 @@
 /** What a client does if an answer takes longer than a heartbeat interval to arrive. */
 import { expect, it } from "@effect/vitest"
-import { Effect, Option } from "effect"
+import { Effect, Fiber } from "effect"
 import { Buffer } from "node:buffer"
 import type { AddressInfo } from "node:net"
+import { onTestFinished, vi } from "vitest"
 import { WebSocketServer } from "ws"
 import * as ReplicatedClient from "../../../src/connect/ReplicatedClient.ts"
 import * as WebSocketClient from "../../../src/connect/WebSocketClient.ts"
+import { Timers } from "../../../src/internal/time/Timers.ts"
+import { Connection } from "../../../src/network/websocket/Connection.ts"
 import type { Request, Response } from "../../../src/replicated/wire/messages.ts"
 
-/** The bytes of a text frame, in three parts. */
+/** More than the heartbeats after which a client gives up a silent node. */
+const parts = 6
+
+/** The bytes of a text frame, in parts. */
 const partsOf = (text: string): ReadonlyArray<Buffer> => {
   const payload = Buffer.from(text)
-  const header = Buffer.from([0x81, 126, payload.length >> 8, payload.length & 255])
-  const [third, end] = [Math.ceil(payload.length / 3), payload.length]
-  return [
-    Buffer.concat([header, payload.subarray(0, third)]),
-    payload.subarray(third, 2 * third),
-    payload.subarray(2 * third, end),
-  ]
+  const frame = Buffer.concat([Buffer.from([0x81, 126, payload.length >> 8, payload.length & 255]), payload])
+  const length = Math.ceil(frame.length / parts)
+  return Array.from({ length: parts }, (_, part) => frame.subarray(part * length, (part + 1) * length))
+}
+
+interface SlowNode {
+  readonly server: WebSocketServer
+  readonly asked: ReadonlyArray<string>
+  /** How many bytes it had written after each part. */
+  readonly written: ReadonlyArray<number>
 }
 
 /**
  * A node that sends its answer in parts: the first at once, then one per ping. It cannot answer a ping within a frame.
  */
 const slowNode = Effect.acquireRelease(
-  Effect.callback<{ readonly server: WebSocketServer; readonly asked: Array<string> }>((resume) => {
-    const asked: Array<string> = []
+  Effect.callback<SlowNode>((resume) => {
+    const [asked, written] = [new Array<string>(), new Array<number>()]
     const server = new WebSocketServer({ host: "127.0.0.1", port: 0, autoPong: false })
     server.on("connection", (socket, { socket: stream }) => {
-      let parts: ReadonlyArray<Buffer> = []
+      const left: Array<Buffer> = []
       const writePart = () => {
-        const [part, ...rest] = parts
-        parts = rest
-        if (part !== undefined) stream.write(part)
+        stream.write(left.shift()!)
+        written.push(stream.bytesWritten)
       }
-      socket.on("ping", (data) => parts.length > 0 ? writePart() : socket.pong(data))
+      socket.on("ping", (data) => left.length > 0 ? writePart() : socket.pong(data))
       socket.on("message", (text) => {
         const requests: ReadonlyArray<Request> = JSON.parse(String(text))
         for (const { _tag, id } of requests) {
@@ -42,13 +50,13 @@ const slowNode = Effect.acquireRelease(
           if (_tag !== "Query" || asked.length > 1) continue
           const exit = { _tag: "Success", value: "x".repeat(1000) } as const
           const response: Response = { _tag: "Answered", id, exit, ageMs: 0 }
-          parts = partsOf(JSON.stringify([response]))
+          left.push(...partsOf(JSON.stringify([response])))
           writePart()
         }
       })
       socket.send(JSON.stringify({ node: "a", frameBytes: 1_000_000 }))
     })
-    server.once("listening", () => resume(Effect.succeed({ server, asked })))
+    server.once("listening", () => resume(Effect.succeed({ server, asked, written })))
   }),
   ({ server }) =>
     Effect.sync(() => {
@@ -57,12 +65,37 @@ const slowNode = Effect.acquireRelease(
     }),
 )
 
+/** Timers whose time moves only when told, so that a pause of this process cannot pass for silence of the node. */
+const steppedTimers = Effect.map(Timers, (real) => {
+  const waiting = new Set<{ readonly atMs: number; readonly task: () => void }>()
+  let nowMs = 0
+  const after = (ms: number, task: () => void) => {
+    const timer = { atMs: nowMs + ms, task }
+    waiting.add(timer)
+    return () => void waiting.delete(timer)
+  }
+  const advance = (ms: number) => {
+    nowMs += ms
+    for (const timer of waiting) if (timer.atMs <= nowMs && waiting.delete(timer)) timer.task()
+  }
+  return { timers: { ...real, after }, advance }
+})
+
 it.live("Client: treats a node whose answer arrives slowly as alive, and does not repeat its request", () =>
   Effect.gen(function* () {
-    const { asked, server } = yield* slowNode
+    const [{ asked, server, written }, { advance, timers }] = [yield* slowNode, yield* steppedTimers]
+    const listen = vi.spyOn(Connection.prototype, "listen")
+    onTestFinished(() => listen.mockRestore())
     const url = `ws://127.0.0.1:${(server.address() as AddressInfo).port}`
-    const client = yield* ReplicatedClient.make(yield* WebSocketClient.transports({ urls: [url] }))
-    const query = client.query({ service: "S", procedure: "P", payload: null }, "stale")
-    expect(yield* Effect.option(query)).toMatchObject(Option.some({ exit: { value: "x".repeat(1000) } }))
+    const transports = yield* Effect.provideService(WebSocketClient.transports({ urls: [url] }), Timers, timers)
+    const client = yield* ReplicatedClient.make(transports, { timeout: "5 minutes" })
+    const query = yield* Effect.forkChild(client.query({ service: "S", procedure: "P", payload: null }, "stale"))
+    const bytesRead = () => Reflect.get(listen.mock.contexts.at(-1) as Connection, "stream").bytesRead
+    for (let part = 0; part < parts - 1; part++) {
+      const hasArrived = () => written[part] !== undefined && bytesRead() >= written[part]!
+      yield* Effect.promise(() => vi.waitUntil(hasArrived, { interval: 1, timeout: 60_000 }))
+      advance(1000)
+    }
+    expect(yield* Fiber.join(query)).toMatchObject({ exit: { value: "x".repeat(1000) } })
     expect(asked).toEqual(["Query"])
   }))
