@@ -128,8 +128,8 @@ export class Queries {
     this.with = dependencies
     this.waiting = new Backlog({
       turns: dependencies.turns,
-      // A read that will be put off must not use up the turn of its actor.
-      isSlow: (job) => job.query.congestion?.isOn !== true && this.isSlow(job),
+      // A read that will be put off or dropped must not use up the turn of its actor.
+      isSlow: (job) => job.query.congestion?.isOn !== true && this.isSlow(job) && !this.isAbandoned(job),
       isBlocked: (job) => !this.isAbandoned(job) && this.isBlocked(job),
       wake: this.wake,
     })
@@ -205,10 +205,19 @@ export class Queries {
   /** Whether a long read is no longer worth its time. */
   private isAbandoned({ query, runnable, sinceMs }: Queued): boolean {
     const { longReads, turns } = this.with
+    if (!longReads.isLong(runnable)) return false
     const isLive = query.request.isLive === true
     const isOverdue = turns.nowMs() - sinceMs > (isLive ? maxLiveWaitMs : maxWaitMs)
     const mayHaveAnswer = !isLive && longReads.hasEndedElsewhere(runnable, sinceMs)
-    return longReads.isLong(runnable) && (query.isClosed?.() === true || isOverdue || mayHaveAnswer)
+    return query.isClosed?.() === true || isOverdue || mayHaveAnswer
+  }
+
+  /** Refuses a read if it is abandoned, and says so. */
+  private drops(job: Queued): boolean {
+    if (!this.isAbandoned(job)) return false
+    this.with.longReads.dropped(job.runnable)
+    job.then(refused(overdue))
+    return true
   }
 
   private readonly wake = (): void => {
@@ -225,13 +234,10 @@ export class Queries {
     const { waiting, with: { timers, turns } } = this
     if (!turns.mayRun("reads", this.flush)) return
     const slow = waiting.takeSlow()
-    if (slow !== undefined && this.isAbandoned(slow)) {
-      this.with.longReads.dropped(slow.runnable)
-      timers.after(0, this.flush)
-      return slow.then(refused(overdue))
-    }
     const taken = slow === undefined ? waiting.takeSlice((_, at) => at < knobs.maxBatchRequests) : [slow]
-    const jobs = taken.filter((job) => job.query.congestion?.putsOff(() => this.enqueue(job)) !== true)
+    const jobs = taken.filter((job) =>
+      !this.drops(job) && job.query.congestion?.putsOff(() => this.enqueue(job)) !== true
+    )
     const readings = jobs.length === 0 ? [] : turns.slice("reads", () => this.some(jobs, sliceMs))
     waiting.unshift(jobs.slice(readings.length))
     this.isAwake = waiting.isReady

@@ -96,6 +96,13 @@ export class Backlog<A extends Item> {
     return this.queue.laneOf(name) !== undefined
   }
 
+  /** The items that wait in a lane, in their order. */
+  itemsOf(name: string): IteratorObject<A> | undefined {
+    this.sortArrived()
+    const lane = this.queue.laneOf(name)
+    return lane && this.queue.itemsOf(lane)
+  }
+
   push(item: A): void {
     this.arrived.push(item)
   }

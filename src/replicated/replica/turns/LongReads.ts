@@ -12,6 +12,7 @@
  * @module
  */
 import { Number } from "effect"
+import { Recent } from "../../../internal/Recent.ts"
 import { defaultTimeLimitMs } from "../../machine/service/annotations.ts"
 import type { Notice } from "../../machine/log/Chain.ts"
 import type { Runnable } from "../../machine/run/Runnable.ts"
@@ -43,6 +44,8 @@ const marginMs = 3000
 /** Reads and writes wait for each other at most this long. The other node may be gone, or its time limit may be minutes. */
 const maxDeferralMs = defaultTimeLimitMs + marginMs
 
+const maxRemembered = 1024
+
 /**
  * Who may run a long read. This node may if the log says so ("here"), or says nothing in time ("assumed"). It is "ending" until its
  * second notice is in the log.
@@ -66,8 +69,8 @@ export class LongReads {
   private readonly users = new Set<Runnable>()
   /** A notice that was sent again may come twice, and its overrun must count once. */
   private lastEnd: string | undefined
-  /** The actor of the latest read that another node has ended, and when. */
-  private endedElsewhere: { readonly actor: string; readonly atMs: number } | undefined
+  /** For each actor whose latest long read has run at another node, when that ended. */
+  private readonly endedElsewhere = new Recent<number>(maxRemembered)
   /** The id of the latest request in the log, and how many this node has made. */
   private lastRequest: string | undefined
   private requests = 0
@@ -85,14 +88,15 @@ export class LongReads {
     // A guess may come from a run that was stopped.
     const isRisky = costs.isUnstoppable(runnable) || !costs.hasEnded(runnable)
     const seemsLong = costs.wasStoppedAfter(runnable) >= briefMs ||
-      costs.of(runnable) >= (isRisky ? briefMs : unannouncedMs.maximum)
+      this.ownMsOf(runnable) >= (isRisky ? briefMs : unannouncedMs.maximum)
     return seemsLong && !shortTries.isNeeded(runnable) &&
       this.unannouncedLimitOf(runnable) < overruns.allowedMs(runnable)
   }
 
   /** Whether another node has ended such a read since then. It has probably answered the client that has moved here. */
   hasEndedElsewhere({ actor }: Runnable, sinceMs: number): boolean {
-    return this.endedElsewhere?.actor === actor && this.endedElsewhere.atMs > sinceMs
+    const endedMs = this.endedElsewhere.get(actor)
+    return endedMs !== undefined && endedMs > sinceMs
   }
 
   /** Whether a slow read must wait for a notice. Asks for one if it can. */
@@ -168,6 +172,8 @@ export class LongReads {
   private hearRequest({ after, id, origin, run }: Notice): void {
     const { costs, overruns } = this.with.turns
     const isOwn = origin === this.with.origin
+    // A read may wait for its turn for as long as its last run has taken.
+    const waitMs = Math.max(marginMs, costs.of(run) + noticeTimeoutMs)
     if (!isOwn) costs.note(run, briefMs, false)
     // A node that knew of the last request has not lost a race. It takes that claim to be over, and will run.
     const takesOver = !isOwn && after !== undefined && after === this.lastRequest
@@ -175,7 +181,7 @@ export class LongReads {
     if (!takesOver && (this.claim === "here" || this.claim === "elsewhere" || this.claim === "ending")) return
     this.lastEnd = undefined
     if (isOwn) return this.become("here", unusedMs)
-    this.become("elsewhere", run.ms + marginMs)
+    this.become("elsewhere", run.ms + waitMs)
     this.holder = origin
     overruns.lostRuns.begins(origin, run, run.ms)
   }
@@ -188,7 +194,8 @@ export class LongReads {
     this.lastEnd = text
     const isOwn = origin === this.with.origin
     if (!isOwn) turns.hear(run)
-    this.endedElsewhere = isOwn ? undefined : { actor: run.actor, atMs: turns.nowMs() }
+    if (isOwn) this.endedElsewhere.delete(run.actor)
+    else this.endedElsewhere.set(run.actor, turns.nowMs())
     // Nodes that have waited longer must be able to ask first.
     this.handicapMs = isOwn ? pauseMs : Math.max(0, this.handicapMs - pauseMs / 2)
     if (isOwn ? this.claim === "ending" : origin === this.holder) {
@@ -201,11 +208,17 @@ export class LongReads {
     if (origin === this.with.origin ? this.claim === "ending" : origin === this.holder) this.become("free")
   }
 
+  /** What a read is expected to take. If only other actors were slow, it gets a brief try first, and need not wait for their reads. */
+  private ownMsOf(runnable: Runnable): number {
+    const { costs } = this.with.turns
+    return costs.isKnownSlow(runnable) || costs.isUnstoppable(runnable) ? costs.of(runnable) : 0
+  }
+
   private unannouncedLimitOf(runnable: Runnable): number {
     const { machine, turns } = this.with
     const allowedMs = turns.overruns.allowedMs(runnable)
     if (allowedMs === Infinity || !machine.isStored) return allowedMs
-    return Math.min(allowedMs, Number.clamp(2 * turns.costs.of(runnable), unannouncedMs))
+    return Math.min(allowedMs, Number.clamp(2 * this.ownMsOf(runnable), unannouncedMs))
   }
 
   private ask(runnable: Runnable): void {

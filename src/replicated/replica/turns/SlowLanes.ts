@@ -8,13 +8,26 @@ import type { Costs, Named } from "./Costs.ts"
 import { type ShortTries, shortTryMs } from "./ShortTries.ts"
 import { briefMs, togetherMs } from "./times.ts"
 
+/** A long run, and who has had a turn since. */
+class SinceLongRun {
+  readonly groups = new Set<string>()
+  /** Only a run that has ended counts, since a first try may be stopped. */
+  readonly actors = new Set<string>()
+  /** The time of those turns. */
+  usedMs = 0
+  readonly longMs: number
+
+  constructor(longMs: number) {
+    this.longMs = longMs
+  }
+}
+
 export class SlowLanes {
   /** The end of the slow run before a request first asked for a turn. It asks again after a short try. */
   private readonly cameAfterMs = new WeakMap<Named, number>()
-  /** The latest long run, and the groups that have had a turn since. */
-  private latestLong = { ms: 0, served: new Set<string>() }
-  /** Whether the run that has the turn has passed another. */
-  private hasPassed = false
+  private since = new SinceLongRun(0)
+  /** Whether a much longer run waits for the one that has the turn. */
+  private isBeforeLonger = false
   private readonly costs: Costs
   private readonly shortTries: ShortTries
 
@@ -62,24 +75,30 @@ export class SlowLanes {
 
   /**
    * Whether a run may pass a long one whose turn it is. Between two long runs, each group may do that once, with a run that is much
-   * shorter than both. Shares alone would let it wait for several: long runs move the lead, and each leader knows only what the
+   * shorter than both. So may each further actor, while all that takes less time than either. Shares alone would let it wait for several: long runs move the lead, and each leader knows only what the
    * groups have used there.
    */
   mayPass(runnable: Runnable, long: Runnable): boolean {
-    const { ms, served } = this.latestLong
-    return !served.has(this.groupOf(runnable)) && 2 * this.likelyMsOf(runnable) <= Math.min(ms, this.likelyMsOf(long))
+    const { actors, groups, longMs, usedMs } = this.since
+    const [ms, roomMs] = [this.likelyMsOf(runnable), Math.min(longMs, this.likelyMsOf(long))]
+    if (2 * ms > roomMs) return false
+    return !groups.has(this.groupOf(runnable)) || (!actors.has(runnable.actor) && usedMs + ms <= roomMs)
   }
 
-  noteTurn(runnable: Runnable, hasPassed: boolean): void {
-    this.latestLong.served.add(this.groupOf(runnable))
-    this.hasPassed = hasPassed
+  /** Notes that a run gets the turn, and which ones are next in their groups. */
+  noteTurn(runnable: Runnable, heads: ReadonlyArray<Runnable>): void {
+    const { since } = this
+    since.groups.add(this.groupOf(runnable))
+    since.usedMs += this.turnMsOf(runnable)
+    this.isBeforeLonger = heads.some((other) => 2 * this.likelyMsOf(runnable) <= this.likelyMsOf(other))
   }
 
-  /** Notes a slow run at any node. One that has passed allows no further pass, and nor does a first try that was stopped. */
-  noteRun(ms: number, hasEnded: boolean): void {
+  /** Notes a slow run at any node. One that goes before a much longer one allows no further pass, and nor does a first try that was stopped. */
+  noteRun({ actor }: Named, ms: number, hasEnded: boolean): void {
+    if (hasEnded && this.since.usedMs < this.since.longMs) this.since.actors.add(actor)
     const isLong = ms >= (hasEnded ? briefMs : 2 * briefMs)
-    if (isLong && !this.hasPassed) this.latestLong = { ms, served: new Set() }
-    this.hasPassed = false
+    if (isLong && !this.isBeforeLonger) this.since = new SinceLongRun(ms)
+    this.isBeforeLonger = false
   }
 
   /** A run has ended. If it comes again, as a live query does, it counts as new. */

@@ -292,7 +292,7 @@ export class Turns {
     this.shortTries.ran(runnable)
     if (ms < slowMs) return
     if (hasEnded) this.lanes.forget(runnable)
-    this.lanes.noteRun(ms, hasEnded)
+    this.lanes.noteRun(runnable, ms, hasEnded)
     if (2 * ms >= this.longestRunMs) {
       this.longest = { ms: Math.max(ms, this.longestRunMs), untilMs: this.nowMs() + rememberedMs }
     }
@@ -416,8 +416,7 @@ export class Turns {
       const { runnable } = lane.first.item
       const waitMs = this.mustDefer(runnable) ? 0 : this.beginMs(runnable) - this.nowMs()
       if (waitMs < epsilonMs) {
-        const passing = this.lanePassing(runnable)
-        this.offerTo(passing ?? lane, -Infinity, passing !== undefined)
+        this.offerTo(this.lanePassing(runnable) ?? lane, -Infinity)
         continue
       }
       const pauseEndsMs = this.pauseEndMs(runnable)
@@ -435,12 +434,12 @@ export class Turns {
   }
 
   /** Offers the turn to the first ticket of a lane, or sets that aside. */
-  private offerTo(lane: Lane<Ticket>, pauseEndsMs: number, isPassing = false): void {
+  private offerTo(lane: Lane<Ticket>, pauseEndsMs: number): void {
     const ticket = lane.first.item
     const isDeferred = this.mustDefer(ticket.runnable)
     if (isDeferred) this.deferral?.tickets.push(ticket)
     if (!isDeferred && ticket.offer()) {
-      this.lanes.noteTurn(ticket.runnable, isPassing)
+      this.lanes.noteTurn(ticket.runnable, this.tickets.heads().map(({ first }) => first.item.runnable))
       this.beginTurn(pauseEndsMs)
     } else {
       // A suspended lane is not charged.

@@ -267,7 +267,7 @@ export class Agenda {
       if (open?.lane === lane) {
         open.last = row
         open.runs = Math.min((open.runs ?? 1) + 1, rowsPerTurn)
-      } else this.waiting.push(open = this.stretchOf(row, lane))
+      } else this.join(open = this.stretchOf(row, lane))
       if (++count % knobs.rowsPerLook === 0 && hasLookedEnough()) return false
     }
     return true
@@ -283,9 +283,21 @@ export class Agenda {
       if (!this.isSlow(first) && !this.lanes.wouldPass(first.lane, first.runnable)) return first
       this.endTurn()
       // The other rows of its sender, or of the pool, go on meanwhile.
-      this.waiting.push({ ...first, lane: first.runnable.actor, isPooled: false })
+      this.join({ ...first, lane: first.runnable.actor, isPooled: false })
     }
     return undefined
+  }
+
+  /**
+   * Adds rows at the end of their lane, but an owner's most overdue row at the front. A long run moves the lead, and the next leader
+   * sorts all rows again. So the row that is sorted last would be last every time.
+   */
+  private join(stretch: Stretch): void {
+    const { lane, row, runnable } = stretch
+    const others = lane === runnable.actor ? this.waiting.itemsOf(lane) : undefined
+    const isMostOverdue = others?.every((other) => this.overdueMsOf(other.row) < this.overdueMsOf(row)) === true
+    if (isMostOverdue) this.waiting.unshift([stretch])
+    else this.waiting.push(stretch)
   }
 
   private beginTurn(): Stretch | undefined {
@@ -345,8 +357,12 @@ export class Agenda {
   // Rows.
 
   isDue({ row }: Pick<Chosen, "row">): boolean {
+    return this.overdueMsOf(row) >= 0 && this.rows.has(row)
+  }
+
+  private overdueMsOf({ atMs, index }: DueRow): number {
     const { dateMs, nowMs } = this.evaluator
-    return row.atMs <= (row.index === "due" ? nowMs : dateMs ?? nowMs) && this.rows.has(row)
+    return (index === "due" ? nowMs : dateMs ?? nowMs) - atMs
   }
 
   private isLight({ runnable }: Chosen): boolean {

@@ -1,0 +1,118 @@
+/** Runs of a second or more move the lead, and send clients to other nodes. Everybody must still get a turn. */
+import { expect, it } from "@effect/vitest"
+import { Duration, Effect, References, Schema } from "effect"
+import { Rpc, RpcGroup } from "effect/rpc"
+import { Actor, ReadOnly } from "@synod/synod"
+import { busyFor, TestCluster } from "@synod/synod/testing"
+
+const work = { ms: Schema.Finite, name: Schema.String }
+const Counts = Schema.Record(Schema.String, Schema.Int)
+
+const Hub = Actor.make("Hub", {
+  key: Schema.String,
+  rpcs: RpcGroup.make(
+    Rpc.make("Work", { payload: work }),
+    Rpc.make("Other", { payload: work }),
+    Rpc.make("Send", { payload: { ms: Schema.Finite, count: Schema.Int } }),
+    Rpc.make("Repeat", { payload: work }),
+    Rpc.make("Report", { payload: work }).annotate(ReadOnly, true),
+    Rpc.make("Counts", { success: Counts }).annotate(ReadOnly, true),
+  ),
+})
+
+/** The names of the reads that have run to their end. */
+const reports: Array<string> = []
+
+const counted = ({ ms, name }: { readonly ms: number; readonly name: string }) => (counts: typeof Counts.Type) => {
+  busyFor(ms)
+  return { ...counts, [name]: (counts[name] ?? 0) + 1 }
+}
+
+const server = Actor.implement(Hub, {
+  state: Counts,
+  initial: {},
+  handlers: {
+    Work: (work, hub) => Effect.asVoid(hub.update(counted(work))),
+    Other: (work, hub) => Effect.asVoid(hub.update(counted(work))),
+    Send: ({ count, ms }, { key }) =>
+      Effect.replicateEffect(Hub.send("hub").Work({ ms, name: key }), count, { discard: true }),
+    Repeat: (work, hub) => hub.timer("tick", { every: "5 seconds" }).Other(work),
+    Report: ({ ms, name }) => Effect.sync(() => void (busyFor(ms), reports.push(name))),
+    Counts: (_, hub) => hub.state,
+  },
+})
+
+const onCluster = <A, E, R>(test: Effect.Effect<A, E, R>) =>
+  test.pipe(
+    Effect.provide(TestCluster.layer({ services: [server], timeLimits: true })),
+    Effect.provideService(References.MinimumLogLevel, "None"),
+  )
+
+/** The longest time that any of these callers needs. Each makes so many calls, with a pause before each. */
+const longestOf = <E>(callers: number, calls: number, call: (caller: number, at: number) => Effect.Effect<void, E>) =>
+  Effect.forEach(
+    Array(callers).keys(),
+    (caller) => Effect.forEach(Array(calls).keys(), (at) => Effect.delay(Effect.timed(call(caller, at)), 1000)),
+    { concurrency: "unbounded" },
+  ).pipe(Effect.map((all) => Math.max(...all.flat().map(([took]) => Duration.toMillis(took)))))
+
+it.effect.each([1000, 2000])(
+  "senders take turns at one receiver, with messages of %i ms",
+  (ms) =>
+    Effect.gen(function* () {
+      const at = yield* Hub.client
+      const send = ([sender, count]: [string, number]) => at(sender).Send({ ms, count })
+      yield* Effect.forEach(Object.entries({ a: 1, b: 50, c: 50 }), send, { concurrency: "unbounded" })
+      yield* Effect.sleep(20 * ms)
+      const { a, b, c } = yield* at("hub").Counts()
+      expect(a).toBe(1)
+      expect(Math.abs(b! - c!)).toBeLessThanOrEqual(1)
+    }).pipe(onCluster),
+)
+
+it.effect.each([0, 1500])(
+  "a timer of %i ms keeps firing between the long messages of two senders",
+  (ms) =>
+    Effect.gen(function* () {
+      const at = yield* Hub.client
+      yield* at("hub").Repeat({ ms, name: "ticks" })
+      yield* Effect.forEach(["a", "b"], (sender) => at(sender).Send({ ms: 1500, count: 50 }))
+      yield* Effect.sleep("60 seconds")
+      expect((yield* at("hub").Counts())["ticks"]).toBeGreaterThanOrEqual(7)
+    }).pipe(onCluster),
+)
+
+it.effect.each([[8, 50, 4800], [4, 50, 2000], [3, 300, 4800]] as const)(
+  "%i callers with runs of %i ms each wait for one message of %i ms",
+  ([callers, ownMs, ms]) =>
+    Effect.gen(function* () {
+      const at = yield* Hub.client
+      const call = (caller: number) => at(`${caller}`).Other({ ms: ownMs, name: "" })
+      yield* longestOf(callers, 1, call)
+      yield* at("busy").Send({ ms, count: 30 })
+      expect(yield* longestOf(callers, 8, call)).toBeLessThan(ms + 2 * callers * ownMs + 700)
+    }).pipe(onCluster),
+)
+
+it.effect.each([2000, 2500])(
+  "two readers get all their answers to reads of %i ms, and none runs twice",
+  (ms) =>
+    Effect.gen(function* () {
+      const at = yield* Hub.client
+      reports.length = 0
+      const longestMs = yield* longestOf(2, 6, (caller, n) => at(`${caller}`).Report({ ms, name: `${caller}.${n}` }))
+      expect(longestMs).toBeLessThan(2 * ms + 2000)
+      expect(reports).toHaveLength(12)
+    }).pipe(onCluster),
+)
+
+it.effect.each([[4000, 100], [3500, 400]] as const)(
+  "reads of %i ms get their answers beside an actor whose calls take %i ms",
+  ([ms, otherMs]) =>
+    Effect.gen(function* () {
+      const at = yield* Hub.client
+      yield* Effect.forkChild(Effect.replicateEffect(at("busy").Work({ ms: otherMs, name: "" }), 1000))
+      const longestMs = yield* longestOf(1, 8, () => at("reader").Report({ ms, name: "" }))
+      expect(longestMs).toBeLessThan(2 * ms + 1000)
+    }).pipe(onCluster),
+)
