@@ -94,6 +94,25 @@ it.effect.each([[8, 50, 4800], [4, 50, 2000], [3, 300, 4800]] as const)(
     }).pipe(onCluster),
 )
 
+it.effect("new actors with runs of 120 ms each wait for one message of the same procedure", () =>
+  Effect.gen(function* () {
+    const at = yield* Hub.client
+    const call = (caller: number, n: number) => at(`${caller}.${n}`).Work({ ms: 120, name: "" })
+    yield* longestOf(4, 1, (caller) => call(caller, -1))
+    yield* at("busy").Send({ ms: 4500, count: 30 })
+    expect(yield* longestOf(4, 8, call)).toBeLessThan(4500 + 1500)
+  }).pipe(onCluster))
+
+it.effect("callers with runs of 300 ms each wait for one long read", () =>
+  Effect.gen(function* () {
+    const at = yield* Hub.client
+    const call = (caller: number) => at(`${caller}`).Work({ ms: 300, name: "" })
+    yield* longestOf(4, 1, call)
+    const read = Effect.delay(Effect.ignore(at("reader").Report({ ms: 4500, name: "" })), 500)
+    yield* Effect.forkChild(Effect.replicateEffect(read, 30))
+    expect(yield* longestOf(4, 12, call)).toBeLessThan(4500 + 2500)
+  }).pipe(onCluster))
+
 it.effect.each([2000, 2500])(
   "two readers get all their answers to reads of %i ms, and none runs twice",
   (ms) =>

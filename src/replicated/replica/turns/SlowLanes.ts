@@ -6,32 +6,25 @@
 import { crowdOf, type Runnable } from "../../machine/run/Runnable.ts"
 import type { Costs, Named } from "./Costs.ts"
 import { type ShortTries, shortTryMs } from "./ShortTries.ts"
-import { briefMs, togetherMs } from "./times.ts"
+import { briefMs, heldMs, togetherMs } from "./times.ts"
 
-/** A long run, and who has had a turn since. */
-class SinceLongRun {
-  readonly groups = new Set<string>()
-  /** Only a run that has ended counts, since a first try may be stopped. */
-  readonly actors = new Set<string>()
-  /** The time of those turns. */
-  usedMs = 0
-  readonly longMs: number
-
-  constructor(longMs: number) {
-    this.longMs = longMs
-  }
+/** The latest long run at any node, and the groups that have had a turn since. */
+interface LongRun {
+  readonly ms: number
+  readonly endMs: number
+  readonly groups: Set<string>
 }
 
 export class SlowLanes {
   /** The end of the slow run before a request first asked for a turn. It asks again after a short try. */
   private readonly cameAfterMs = new WeakMap<Named, number>()
-  private since = new SinceLongRun(0)
-  /** Whether a much longer run waits for the one that has the turn. */
-  private isBeforeLonger = false
+  private latestLong: LongRun = { ms: 0, endMs: -Infinity, groups: new Set() }
   private readonly costs: Costs
   private readonly shortTries: ShortTries
+  private readonly nowMs: () => number
 
-  constructor(costs: Costs, shortTries: ShortTries) {
+  constructor(costs: Costs, shortTries: ShortTries, nowMs: () => number) {
+    this.nowMs = nowMs
     this.costs = costs
     this.shortTries = shortTries
   }
@@ -74,31 +67,32 @@ export class SlowLanes {
   }
 
   /**
-   * Whether a run may pass a long one whose turn it is. Between two long runs, each group may do that once, with a run that is much
-   * shorter than both. So may each further actor, while all that takes less time than either. Shares alone would let it wait for several: long runs move the lead, and each leader knows only what the
+   * Whether a run may pass a long one whose turn it is. It may if it is owed a turn, and each group may in any case, once between
+   * two long runs that are both much longer. Shares alone would let it wait for several: long runs move the lead, and each leader knows only what the
    * groups have used there.
    */
   mayPass(runnable: Runnable, long: Runnable): boolean {
-    const { actors, groups, longMs, usedMs } = this.since
-    const [ms, roomMs] = [this.likelyMsOf(runnable), Math.min(longMs, this.likelyMsOf(long))]
-    if (2 * ms > roomMs) return false
-    return !groups.has(this.groupOf(runnable)) || (!actors.has(runnable.actor) && usedMs + ms <= roomMs)
+    const roomMs = Math.min(this.latestLong.ms, this.likelyMsOf(long))
+    if (this.isOwedTurn(runnable, roomMs)) return true
+    return !this.latestLong.groups.has(this.groupOf(runnable)) && 2 * this.likelyMsOf(runnable) <= roomMs
   }
 
-  /** Notes that a run gets the turn, and which ones are next in their groups. */
-  noteTurn(runnable: Runnable, heads: ReadonlyArray<Runnable>): void {
-    const { since } = this
-    since.groups.add(this.groupOf(runnable))
-    since.usedMs += this.turnMsOf(runnable)
-    this.isBeforeLonger = heads.some((other) => 2 * this.likelyMsOf(runnable) <= this.likelyMsOf(other))
+  /** After a long run, much shorter ones are owed as much time. */
+  isOwedTurn(runnable: Runnable, roomMs: number = this.latestLong.ms): boolean {
+    const ms = this.likelyMsOf(runnable)
+    return 2 * ms <= roomMs && this.nowMs() + ms <= this.latestLong.endMs + roomMs
   }
 
-  /** Notes a slow run at any node. One that goes before a much longer one allows no further pass, and nor does a first try that was stopped. */
-  noteRun({ actor }: Named, ms: number, hasEnded: boolean): void {
-    if (hasEnded && this.since.usedMs < this.since.longMs) this.since.actors.add(actor)
-    const isLong = ms >= (hasEnded ? briefMs : 2 * briefMs)
-    if (isLong && !this.isBeforeLonger) this.since = new SinceLongRun(ms)
-    this.isBeforeLonger = false
+  noteTurn(runnable: Runnable): void {
+    this.latestLong.groups.add(this.groupOf(runnable))
+  }
+
+  /** Notes a slow run at any node. One that was owed its turn does not count as long, and nor does a first try that was stopped. */
+  noteRun(ms: number, hasEnded: boolean): void {
+    const { latestLong: latest } = this
+    const wasOwed = 2 * ms <= latest.ms && this.nowMs() - ms < latest.endMs + latest.ms
+    const isLong = ms >= (hasEnded ? briefMs : 2 * briefMs) && !wasOwed
+    if (isLong) this.latestLong = { ms, endMs: this.nowMs(), groups: new Set() }
   }
 
   /** A run has ended. If it comes again, as a live query does, it counts as new. */
@@ -106,11 +100,11 @@ export class SlowLanes {
     this.cameAfterMs.delete(runnable)
   }
 
-  /** Until a run has ended for its actor, it may need as long as others of its procedure. */
+  /** Until a run has ended for its actor, it may need as long as others of its procedure. But one that seems brief is stopped if it is not. */
   private likelyMsOf(runnable: Runnable): number {
-    const { costs, shortTries } = this
+    const { costs } = this
     const isKnown = costs.isKnownSlow(runnable) && costs.wasStoppedAfter(runnable) === 0
     const ms = this.turnMsOf(runnable)
-    return isKnown || shortTries.isNeeded(runnable) ? ms : Math.max(ms, costs.neededMs(runnable))
+    return isKnown || ms < heldMs ? ms : Math.max(ms, costs.neededMs(runnable))
   }
 }

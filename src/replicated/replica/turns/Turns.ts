@@ -154,7 +154,7 @@ export class Turns {
   /** Whether installed rows wait for the store. Its replica sets this. */
   isStoring: () => boolean = () => false
   private readonly accounts = Record.map(shares, (terms) => new Account(terms))
-  private readonly lanes = new SlowLanes(this.costs, this.shortTries)
+  private readonly lanes = new SlowLanes(this.costs, this.shortTries, () => this.nowMs())
   private readonly tickets = new FairQueue<Ticket>({
     procedureOf: ({ runnable }) => this.lanes.groupOf(runnable),
     costOf: ({ runnable }) => this.lanes.turnMsOf(runnable),
@@ -292,7 +292,7 @@ export class Turns {
     this.shortTries.ran(runnable)
     if (ms < slowMs) return
     if (hasEnded) this.lanes.forget(runnable)
-    this.lanes.noteRun(runnable, ms, hasEnded)
+    this.lanes.noteRun(ms, hasEnded)
     if (2 * ms >= this.longestRunMs) {
       this.longest = { ms: Math.max(ms, this.longestRunMs), untilMs: this.nowMs() + rememberedMs }
     }
@@ -439,7 +439,7 @@ export class Turns {
     const isDeferred = this.mustDefer(ticket.runnable)
     if (isDeferred) this.deferral?.tickets.push(ticket)
     if (!isDeferred && ticket.offer()) {
-      this.lanes.noteTurn(ticket.runnable, this.tickets.heads().map(({ first }) => first.item.runnable))
+      this.lanes.noteTurn(ticket.runnable)
       this.beginTurn(pauseEndsMs)
     } else {
       // A suspended lane is not charged.
@@ -450,7 +450,7 @@ export class Turns {
 
   /** Whether a run must wait for another node. */
   private mustDefer(runnable: Runnable): boolean {
-    return this.deferral !== undefined && this.turnMsOf(runnable) >= briefMs
+    return this.deferral !== undefined && this.turnMsOf(runnable) >= briefMs && !this.lanes.isOwedTurn(runnable)
   }
 
   /** Whether a run may begin now, and would leave quick work as much time again before then. */

@@ -7,6 +7,9 @@
 /** The longest run after which a leader is still sure to lead. It is half an election timeout. */
 export const briefMs = 250
 
+/** A run that is expected to take this long gets a hold at once. Any other is stopped after `briefMs`. */
+export const heldMs = 0.8 * briefMs
+
 /** If a stop comes this late, the whole process may have been paused. */
 export const lateMs = 250
 

@@ -23,15 +23,12 @@ import { contain } from "../reports/Defects.ts"
 import { maxOverruns } from "../limits.ts"
 import { slowMs } from "../turns/Costs.ts"
 import type { LateStops } from "../turns/LateStops.ts"
-import { briefMs, lateMs } from "../turns/times.ts"
+import { briefMs, heldMs, lateMs } from "../turns/times.ts"
 import { nameOfRun, reportOf } from "../turns/names.ts"
 import { overrun } from "../turns/defects.ts"
 import { shortTryMs } from "../turns/ShortTries.ts"
 import { sliceMs } from "../turns/Turns.ts"
 import type { Plan, Slice, Timed } from "./Slice.ts"
-
-/** A run that is expected to take this long gets a hold at once. */
-const longMs = 0.8 * briefMs
 
 /** The log names a run that has taken this long. It may have moved the lead, and an operator will ask why. */
 const warnedMs = 1000
@@ -93,7 +90,7 @@ export class TimeLimits {
     const { hold, with: { turns } } = this
     if (hold?.isGranted === false) return hold
     if (slow === undefined || this.isShortTry(slow)) return undefined
-    if (turns.costs.of(slow) < longMs && !this.knownLong.get(nameOf(slow))) return undefined
+    if (turns.costs.of(slow) < heldMs && !this.knownLong.get(nameOf(slow))) return undefined
     const limitMs = this.allowedMs(slow) + slackMs
     return limitMs > Math.max(briefMs + slackMs, hold?.limitMs ?? 0)
       ? { limitMs, isGranted: false, runnable: slow }
@@ -140,7 +137,7 @@ export class TimeLimits {
     slice.end()
     if (evaluator.spoiled !== undefined) return this.blame(evaluator.spoiled.runs, evaluator.spoiled.defect)
     const last = slice.runs.at(-1)
-    if (last !== undefined && last.ms < longMs && this.isPlanned(last, plan)) {
+    if (last !== undefined && last.ms < heldMs && this.isPlanned(last, plan)) {
       this.knownLong.delete(nameOf(last.runnable))
     }
     if (last !== undefined && last.ms >= slowMs) this.restAfter(last, plan)
@@ -148,7 +145,7 @@ export class TimeLimits {
     const hasExceeded = within !== undefined && last?.canWait && !this.isPlanned(last, plan) &&
       last.ms > last.runnable.limitMs
     if (hasExceeded && this.with.turns.isSlow(last.runnable)) return tryAgain
-    if (last !== undefined && last.ms >= longMs) this.noteLong(last)
+    if (last !== undefined && last.ms >= heldMs) this.noteLong(last)
     return evaluation
   }
 
@@ -223,7 +220,7 @@ export class TimeLimits {
     const allowedMs = this.allowedMs(runnable)
     const isAlone = this.holdsLog || this.isPlanned(last, plan)
     this.restAfter(last, plan)
-    if (ms >= longMs) this.knownLong.set(nameOf(runnable), true)
+    if (ms >= heldMs) this.knownLong.set(nameOf(runnable), true)
     if (ofMemory !== undefined) return this.overran(last, ms, ofMemory)
     // A first stop may be the fault of a busy machine.
     const isAtFault = ms >= nearly * allowedMs && (isAlone || allowedMs < runnable.limitMs)
@@ -232,8 +229,8 @@ export class TimeLimits {
       return this.overran(last, allowedMs, this.with.turns.overruns.defectAfter(allowedMs, limited))
     }
     if (canWait && !isAlone && this.with.turns.isSlow(runnable)) return tryAgain
-    if (canWait && ms >= longMs && !this.holdsLog) return tryAgain
-    if (!canWait || ms < longMs) return this.need(Math.ceil(2 * afterMs) + allowedMs + slackMs, runnable)
+    if (canWait && ms >= heldMs && !this.holdsLog) return tryAgain
+    if (!canWait || ms < heldMs) return this.need(Math.ceil(2 * afterMs) + allowedMs + slackMs, runnable)
     // This node may have lost the lead, so its next batch ends the hold, and tells the next leader.
     this.longRun = { ...reportOf(runnable, ms), nextTryMs: allowedMs }
     return tryAgain
