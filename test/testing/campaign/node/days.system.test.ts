@@ -20,9 +20,9 @@ const calm: Schedule.Schedule = {
 
 /** The verdict on the first day whose settings contain all these texts. */
 const dayWith = Effect.fnUntraced(
-  function* (subject: Subject, texts: ReadonlyArray<string>, schedule = calm, nodes = 3, firstSeed = 0) {
+  function* (subject: Subject, texts: ReadonlyArray<string>, schedule = calm, nodes = 3) {
     const sized = yield* withNodeCount(subject, nodes)
-    for (let seed = firstSeed; seed < 20_000; seed++) {
+    for (let seed = 0; seed < 20_000; seed++) {
       const plan = yield* Plan.plan(sized, seed, { durationMs: 8000, schedule })
       const mix = JSON.stringify(plan.setup.mix)
       if (texts.every((text) => mix.includes(text))) return (yield* Day.live(plan)).verdict
@@ -47,9 +47,7 @@ const situations: { readonly [kind in Accident["kind"]]: NodeSituation } = {
 describe("An accident is named in the settings of its day, happens, and is cured:", () => {
   it.effect.each(Object.entries(situations))("%s", ([kind, situation]) =>
     Effect.gen(function* () {
-      const texts = [`"kind":"${kind}"`, `"pauseMs":500}`, `"thinkMs":1000`]
-      // The operator writes once per full node, and on some days that write is not refused.
-      const verdict = yield* dayWith(keyValue(), texts, calm, 3, kind === "full node" ? 1100 : 0)
+      const verdict = yield* dayWith(keyValue(), [`"kind":"${kind}"`, `"pauseMs":500}`, `"thinkMs":1000`])
       expect(verdict.violations).toEqual([])
       expect(verdict.situations[situation]).toBeGreaterThan(0)
     }))
