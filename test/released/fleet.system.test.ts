@@ -5,6 +5,9 @@ import { Actor, Table } from "@synod/synod"
 import { restore, resume, scenario, succeed, until } from "../partitions/deployment.ts"
 import { depots, key, Stop, Van, vans } from "./fleet.ts"
 
+/** The nodes share the command's thread, and on a busy machine they may keep it for longer than the default timeout. */
+const patient = ["--timeout", "1 minute"]
+
 const declared = vans(
   true,
   Actor.make("Van", { key, rpcs: Van.rpcs, partitionKey: "depot" }),
@@ -15,7 +18,7 @@ for (const [program, service] of Object.entries({ "the same program": vans(true)
   scenario(`a split deployment of 64d52d36 goes on under ${program}`, function* () {
     const zero = yield* restore("test/released/fleet", 0, [service])
     const one = yield* restore("test/released/fleet", 1, [service])
-    expect((yield* resume([zero, one])).code).toBe(0)
+    expect(yield* resume([zero, one], ...patient)).toMatchObject({ code: 0, err: "" })
     const at = yield* Effect.provide(Van.client, zero.context)
     const fleet = depots.map((depot) => at({ depot, van: 1 }))
     expect(yield* Effect.forEach(fleet, (van) => van.Count({ town: "Ulm" }))).toEqual([100, 100, 100, 100])
@@ -32,7 +35,7 @@ for (const [program, service] of Object.entries({ "the same program": vans(true)
 
 scenario("synod queues shows the jobs that have waited in a backup of 64d52d36", function* () {
   const nodes = yield* Effect.forEach([0, 1], (partition) => restore("test/released/fleet", partition, [vans(false)]))
-  expect((yield* resume(nodes)).code).toBe(0)
+  expect(yield* resume(nodes, ...patient)).toMatchObject({ code: 0, err: "" })
   const lists = Effect.forEach(
     nodes,
     ({ flags }, partition) =>

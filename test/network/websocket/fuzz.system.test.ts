@@ -26,8 +26,10 @@ const total = framesEach * running.length * taken.length
 /** Nodes of a Multi-Paxos of five members, so that all three are needed to commit. */
 const startCluster = Effect.gen(function* () {
   const nowhere = Object.fromEntries(members.map((name) => [name, "ws://127.0.0.1:9"]))
-  const pace = { reconnect: ["1 second", "1 second"] } as const
-  const start = (name: string) => make(options(name, { peers: nowhere, pace, limits: { frameBytes } }))
+  // All nodes and senders share one thread. On a busy machine, the usual times would end healthy connections too.
+  const pace = { heartbeat: "20 seconds", reconnect: ["1 second", "1 second"] } as const
+  const limits = { frameBytes, handshake: "1 minute" } as const
+  const start = (name: string) => make(options(name, { peers: nowhere, pace, limits }))
   const networks = { a: yield* start("a"), b: yield* start("b"), c: yield* start("c") }
   const pairs = running.flatMap((from) => running.filter((to) => to !== from).map((to) => [from, to] as const))
   for (const [from, to] of pairs) yield* networks[from].connect(id(to), networks[to].url)

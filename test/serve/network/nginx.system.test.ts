@@ -100,7 +100,11 @@ it.live("programs and commands do everything by addresses that lead to followers
       expect(JSON.stringify(changes)).toMatch(/green.*before.*after/)
       const deliveries = member.events.pipe(Stream.filter(({ _tag }) => _tag === "Delivery"), Stream.take(2))
       expect(yield* Stream.runCollect(deliveries)).toMatchObject([{ message: "before" }, { message: "after" }])
-    }).pipe(Effect.scoped, Effect.provide(ProcessGroup.layer()), Effect.provide(yield* clientAt(one + 5)))
+    }).pipe(
+      Effect.scoped,
+      Effect.provide(ProcessGroup.layer({ timeToLive: timeout })),
+      Effect.provide(yield* clientAt(one + 5)),
+    )
   }))
 
 it.live("a page calls through a follower, as a guest or with the token, and learns of a proxy that drops the upgrade", () =>
