@@ -78,8 +78,15 @@ const correctedCommand = Effect.fnUntraced(function* (operator: Operator, { node
 /** Less than the first snapshot of any service takes. */
 const tooFewBytes = 100
 
-/** How long a leader may take to hear of a node's memory. */
-const noticeMs = 3000
+/** A leader asks for the nodes' memory every two seconds, but a round may be lost. So the operator writes for ten. */
+const fillingWrites = 10
+
+const fillUp = (operator: Operator): Effect.Effect<void> =>
+  Effect.andThen(operator.pause(1000), operator.write).pipe(
+    Effect.match({ onSuccess: () => false, onFailure: ({ message }) => message.includes("has no memory for more") }),
+    Effect.repeat({ until: (isFull) => isFull, times: fillingWrites - 1 }),
+    Effect.map((isFull) => isFull ? operator.reached("a call refused because a node was full") : undefined),
+  )
 
 const awaitRoom = (operator: Operator): Effect.Effect<void> =>
   operator.write.pipe(
@@ -94,11 +101,8 @@ const fullNode = Effect.fnUntraced(function* (operator: Operator, { node, pauseM
     ...usual,
     references: Context.add(references, MaxMemoryBytes, tooFewBytes),
   }))
-  yield* operator.pause(noticeMs + pauseMs)
-  yield* Effect.catch(operator.write, ({ message }) =>
-    Effect.sync(() => {
-      if (message.includes("has no memory for more")) operator.reached("a call refused because a node was full")
-    }))
+  yield* fillUp(operator)
+  yield* operator.pause(pauseMs)
   if (deployment.members().length === 1 || operator.config.isFixed || (yield* Random.nextBoolean)) {
     yield* deployment.start(node)
     return yield* awaitRoom(operator)
