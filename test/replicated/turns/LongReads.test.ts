@@ -32,3 +32,17 @@ it("a node ignores a request that has lost the race with its own", () => {
 it("it waits for a node that has asked although it knew of that claim, or both would overlap for ever", () => {
   expect(asksAfter("a 0")).toBe(false)
 })
+
+it.each([["ann", 0], ["bob", 1]])("after ann's read and a long write, %s asks at once %i times", (actor, count) => {
+  const after = () => () => {}
+  const turns = new Turns({ nowMs: () => 0, after })
+  let notices = 0
+  const node = { after, turns, origin: "a", machine: { isStored: true }, submit: () => void notices++ }
+  const reads = new LongReads(node as never)
+  turns.costs.note({ ...read, actor }, 4000, true)
+  for (const actor of ["bob", "ann"]) reads.hear({ _tag: "Ended", origin: "b", run: { ...run, actor } })
+  reads.installed("c", 5000)
+  reads.installed("c", undefined)
+  reads.mustWait({ ...read, actor })
+  expect(notices).toBe(count)
+})

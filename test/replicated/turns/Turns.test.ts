@@ -157,3 +157,31 @@ it.for([true, false])("short slices go on without a rest only while the sockets 
   turns.used("calls", 1)
   expect(turns.mayRun("calls", () => {})).toBe(areRead)
 })
+
+/** Which of these procedures gets the turn at a new leader, which has heard of one run of each, in this order. */
+const firstAfter = (heard: Record<string, number>, asking: ReadonlyArray<string>) => {
+  let [nowMs, timer] = [0, undefined as (() => void) | undefined]
+  const after = (ms: number, task: () => void) => (timer = () => (nowMs += ms, task()), () => timer = undefined)
+  const turns = new Turns({ nowMs: () => nowMs, after })
+  for (const [procedure, ms] of Object.entries(heard)) {
+    nowMs += ms
+    turns.ran({ procedure, actor: procedure }, ms)
+  }
+  const offered: Array<string> = []
+  for (const procedure of asking) {
+    turns.awaitTurn({
+      runnable: { procedure, actor: procedure, limitMs: 5000 },
+      offer: () => offered.push(procedure) > 0,
+    })
+  }
+  while (offered.length === 0) timer!()
+  return offered[0]
+}
+
+it("the procedure that has waited longest for a long run goes first, whichever asks first", () => {
+  expect(firstAfter({ a: 4000, b: 4000, c: 4000 }, ["c", "b", "a"])).toBe("a")
+})
+
+it("a run that passes a long one is passed by a much shorter one", () => {
+  expect(firstAfter({ medium: 1900, short: 400, long: 4000 }, ["long", "medium", "short"])).toBe("short")
+})

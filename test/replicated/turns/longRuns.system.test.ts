@@ -14,6 +14,9 @@ const Hub = Actor.make("Hub", {
     Rpc.make("Work", { payload: work }),
     Rpc.make("Other", { payload: work }),
     Rpc.make("Send", { payload: { ms: Schema.Finite, count: Schema.Int } }),
+    Rpc.make("Third", { payload: work }),
+    Rpc.make("Fourth", { payload: work }),
+    Rpc.make("Fill", { payload: { ms: Schema.Finite, procedure: Schema.Literals(["Work", "Third", "Fourth"]) } }),
     Rpc.make("Repeat", { payload: work }),
     Rpc.make("Report", { payload: work }).annotate(ReadOnly, true),
     Rpc.make("Counts", { success: Counts }).annotate(ReadOnly, true),
@@ -36,6 +39,10 @@ const server = Actor.implement(Hub, {
     Other: (work, hub) => Effect.asVoid(hub.update(counted(work))),
     Send: ({ count, ms }, { key }) =>
       Effect.replicateEffect(Hub.send("hub").Work({ ms, name: key }), count, { discard: true }),
+    Third: (work, hub) => Effect.asVoid(hub.update(counted(work))),
+    Fourth: (work, hub) => Effect.asVoid(hub.update(counted(work))),
+    Fill: ({ ms, procedure }, { key }) =>
+      Effect.replicateEffect(Hub.send(key)[procedure]({ ms, name: "runs" }), 50, { discard: true }),
     Repeat: (work, hub) => hub.timer("tick", { every: "5 seconds" }).Other(work),
     Report: ({ ms, name }) => Effect.sync(() => void (busyFor(ms), reports.push(name))),
     Counts: (_, hub) => hub.state,
@@ -111,6 +118,17 @@ it.effect("callers with runs of 300 ms each wait for one long read", () =>
     const read = Effect.delay(Effect.ignore(at("reader").Report({ ms: 4500, name: "" })), 500)
     yield* Effect.forkChild(Effect.replicateEffect(read, 30))
     expect(yield* longestOf(4, 12, call)).toBeLessThan(4500 + 2500)
+  }).pipe(onCluster))
+
+it.effect("a call of 300 ms waits for one message, while three procedures begin with long ones", () =>
+  Effect.gen(function* () {
+    const at = yield* Hub.client
+    const call = (caller: number) => at(`${caller}`).Other({ ms: caller === 0 ? 300 : 60, name: "" })
+    yield* longestOf(2, 2, call)
+    const fill = (procedure: "Work" | "Third" | "Fourth") => at(procedure).Fill({ procedure, ms: 4800 })
+    yield* Effect.forEach(["Work", "Third", "Fourth"] as const, fill, { concurrency: "unbounded" })
+    // The first tries of all three come on top.
+    expect(yield* longestOf(2, 8, call)).toBeLessThan(4800 + 2500)
   }).pipe(onCluster))
 
 it.effect.each([2000, 2500])(

@@ -46,6 +46,9 @@ const maxDeferralMs = defaultTimeLimitMs + marginMs
 
 const maxRemembered = 1024
 
+/** So many readers ask in the order in which they have had their turns. */
+const maxReaders = 8
+
 /**
  * Who may run a long read. This node may if the log says so ("here"), or says nothing in time ("assumed"). It is "ending" until its
  * second notice is in the log.
@@ -76,6 +79,10 @@ export class LongReads {
   private requests = 0
   /** How much later than others this node asks, because it has had one of the latest reads. */
   private handicapMs = 0
+  /** The actors of the latest reads at any node. The latest is last. */
+  private readers: ReadonlyArray<string> = []
+  /** Whether this node has let others ask first since the latest read. If it did so again and again, long writes could starve it. */
+  private hasGivenWay = false
   private readonly with: Dependencies
 
   constructor(dependencies: Dependencies) {
@@ -104,7 +111,7 @@ export class LongReads {
     if (!this.isLong(runnable)) return false
     if (this.cancelHold !== undefined) return true
     if (this.hasClaim) this.users.add(runnable)
-    else if (this.claim === "free") this.ask(runnable)
+    else if (this.claim === "free") this.askInTurn(runnable)
     return !this.hasClaim
   }
 
@@ -196,6 +203,8 @@ export class LongReads {
     if (!isOwn) turns.hear(run)
     if (isOwn) this.endedElsewhere.delete(run.actor)
     else this.endedElsewhere.set(run.actor, turns.nowMs())
+    this.readers = [...this.readers.filter((actor) => actor !== run.actor), run.actor].slice(-maxReaders)
+    this.hasGivenWay = false
     // Nodes that have waited longer must be able to ask first.
     this.handicapMs = isOwn ? pauseMs : Math.max(0, this.handicapMs - pauseMs / 2)
     if (isOwn ? this.claim === "ending" : origin === this.holder) {
@@ -219,6 +228,15 @@ export class LongReads {
     const allowedMs = turns.overruns.allowedMs(runnable)
     if (allowedMs === Infinity || !machine.isStored) return allowedMs
     return Math.min(allowedMs, Number.clamp(2 * this.ownMsOf(runnable), unannouncedMs))
+  }
+
+  /** After a hold all nodes ask at once, and the leader would always win. So the latest readers let the others ask first. */
+  private askInTurn(runnable: Runnable): void {
+    const { readers } = this
+    const rank = readers.indexOf(runnable.actor)
+    if (rank < 1 || this.hasGivenWay) return this.ask(runnable)
+    this.hasGivenWay = true
+    this.become("pausing", pauseMs * rank / readers.length)
   }
 
   private ask(runnable: Runnable): void {

@@ -5,28 +5,21 @@
  */
 import { crowdOf, type Runnable } from "../../machine/run/Runnable.ts"
 import type { Costs, Named } from "./Costs.ts"
+import { isMuchShorter, type OwedTurns } from "./OwedTurns.ts"
 import { type ShortTries, shortTryMs } from "./ShortTries.ts"
-import { briefMs, heldMs, togetherMs } from "./times.ts"
-
-/** The latest long run at any node, and the groups that have had a turn since. */
-interface LongRun {
-  readonly ms: number
-  readonly endMs: number
-  readonly groups: Set<string>
-}
+import { heldMs, togetherMs } from "./times.ts"
 
 export class SlowLanes {
   /** The end of the slow run before a request first asked for a turn. It asks again after a short try. */
   private readonly cameAfterMs = new WeakMap<Named, number>()
-  private latestLong: LongRun = { ms: 0, endMs: -Infinity, groups: new Set() }
   private readonly costs: Costs
   private readonly shortTries: ShortTries
-  private readonly nowMs: () => number
+  private readonly owed: OwedTurns
 
-  constructor(costs: Costs, shortTries: ShortTries, nowMs: () => number) {
-    this.nowMs = nowMs
+  constructor(costs: Costs, shortTries: ShortTries, owed: OwedTurns) {
     this.costs = costs
     this.shortTries = shortTries
+    this.owed = owed
   }
 
   /** These groups share the time for slow runs equally. */
@@ -66,33 +59,13 @@ export class SlowLanes {
     return this.shortTries.isNeeded(runnable) ? shortTryMs : this.costs.of(runnable)
   }
 
-  /**
-   * Whether a run may pass a long one whose turn it is. It may if it is owed a turn, and each group may in any case, once between
-   * two long runs that are both much longer. Shares alone would let it wait for several: long runs move the lead, and each leader knows only what the
-   * groups have used there.
-   */
-  mayPass(runnable: Runnable, long: Runnable): boolean {
-    const roomMs = Math.min(this.latestLong.ms, this.likelyMsOf(long))
-    if (this.isOwedTurn(runnable, roomMs)) return true
-    return !this.latestLong.groups.has(this.groupOf(runnable)) && 2 * this.likelyMsOf(runnable) <= roomMs
-  }
-
-  /** After a long run, much shorter ones are owed as much time. */
-  isOwedTurn(runnable: Runnable, roomMs: number = this.latestLong.ms): boolean {
-    const ms = this.likelyMsOf(runnable)
-    return 2 * ms <= roomMs && this.nowMs() + ms <= this.latestLong.endMs + roomMs
-  }
-
-  noteTurn(runnable: Runnable): void {
-    this.latestLong.groups.add(this.groupOf(runnable))
-  }
-
-  /** Notes a slow run at any node. One that was owed its turn does not count as long, and nor does a first try that was stopped. */
-  noteRun(ms: number, hasEnded: boolean): void {
-    const { latestLong: latest } = this
-    const wasOwed = 2 * ms <= latest.ms && this.nowMs() - ms < latest.endMs + latest.ms
-    const isLong = ms >= (hasEnded ? briefMs : 2 * briefMs) && !wasOwed
-    if (isLong) this.latestLong = { ms, endMs: this.nowMs(), groups: new Set() }
+  /** Whether a run may pass another whose turn it is. */
+  mayPass(runnable: Runnable, other: Runnable): boolean {
+    const [ms, otherMs] = [this.likelyMsOf(runnable), this.likelyMsOf(other)]
+    if (!isMuchShorter(ms, otherMs)) return false
+    if (this.owed.isOwedTurn(ms, this.groupOf(runnable))) return true
+    const isTryOfBurst = this.shortTries.isNeeded(runnable) && this.costs.hasSlowSender(runnable)
+    return !isTryOfBurst && this.owed.isOwedTime(ms, otherMs)
   }
 
   /** A run has ended. If it comes again, as a live query does, it counts as new. */
@@ -100,11 +73,18 @@ export class SlowLanes {
     this.cameAfterMs.delete(runnable)
   }
 
-  /** Until a run has ended for its actor, it may need as long as others of its procedure. But one that seems brief is stopped if it is not. */
-  private likelyMsOf(runnable: Runnable): number {
+  /**
+   * A run that seems brief is stopped if it is not. Any other may need as long as others of its procedure, until it has ended for its
+   * actor. If none of those was so long, it may need its whole time limit.
+   */
+  likelyMsOf(runnable: Runnable): number {
     const { costs } = this
-    const isKnown = costs.isKnownSlow(runnable) && costs.wasStoppedAfter(runnable) === 0
-    const ms = this.turnMsOf(runnable)
-    return isKnown || ms < heldMs ? ms : Math.max(ms, costs.neededMs(runnable))
+    const [ms, stoppedMs, neededMs] = [
+      this.turnMsOf(runnable),
+      costs.wasStoppedAfter(runnable),
+      costs.neededMs(runnable),
+    ]
+    if (ms < heldMs || (costs.isKnownSlow(runnable) && stoppedMs === 0)) return ms
+    return neededMs <= Math.max(stoppedMs, ms / 2) ? runnable.limitMs : Math.max(ms, neededMs)
   }
 }

@@ -21,6 +21,7 @@ import { FairQueue, type Lane } from "./FairQueue.ts"
 import { FutileRuns } from "./FutileRuns.ts"
 import { briefMs } from "./times.ts"
 import { Overruns } from "./Overruns.ts"
+import { OwedTurns } from "./OwedTurns.ts"
 import { RowHooks } from "./RowHooks.ts"
 import { ShortTries, shortTryMs } from "./ShortTries.ts"
 import { SlowLanes } from "./SlowLanes.ts"
@@ -154,7 +155,8 @@ export class Turns {
   /** Whether installed rows wait for the store. Its replica sets this. */
   isStoring: () => boolean = () => false
   private readonly accounts = Record.map(shares, (terms) => new Account(terms))
-  private readonly lanes = new SlowLanes(this.costs, this.shortTries, () => this.nowMs())
+  private readonly owed = new OwedTurns(() => this.nowMs())
+  private readonly lanes = new SlowLanes(this.costs, this.shortTries, this.owed)
   private readonly tickets = new FairQueue<Ticket>({
     procedureOf: ({ runnable }) => this.lanes.groupOf(runnable),
     costOf: ({ runnable }) => this.lanes.turnMsOf(runnable),
@@ -292,7 +294,7 @@ export class Turns {
     this.shortTries.ran(runnable)
     if (ms < slowMs) return
     if (hasEnded) this.lanes.forget(runnable)
-    this.lanes.noteRun(ms, hasEnded)
+    this.owed.noteRun(runnable.procedure, ms, hasEnded)
     if (2 * ms >= this.longestRunMs) {
       this.longest = { ms: Math.max(ms, this.longestRunMs), untilMs: this.nowMs() + rememberedMs }
     }
@@ -416,7 +418,7 @@ export class Turns {
       const { runnable } = lane.first.item
       const waitMs = this.mustDefer(runnable) ? 0 : this.beginMs(runnable) - this.nowMs()
       if (waitMs < epsilonMs) {
-        this.offerTo(this.lanePassing(runnable) ?? lane, -Infinity)
+        this.offerTo(this.laneInPlaceOf(this.longestWaiting(lane)), -Infinity)
         continue
       }
       const pauseEndsMs = this.pauseEndMs(runnable)
@@ -427,10 +429,22 @@ export class Turns {
     if (tickets.isReady) this.offerAfter(restMs)
   }
 
-  /** The lane that goes first, if this run is long and about to begin. */
-  private lanePassing(runnable: Runnable): Lane<Ticket> | undefined {
-    if (this.mustDefer(runnable) || this.turnMsOf(runnable) < briefMs) return undefined
-    return this.tickets.heads().find(({ first }) => this.lanes.mayPass(first.item.runnable, runnable))
+  /** If this lane's run is long, the one whose procedure has waited longest for a long run. */
+  private longestWaiting(lane: Lane<Ticket>): Lane<Ticket> {
+    const isLong = ({ first: { item: { runnable } } }: Lane<Ticket>) =>
+      this.turnMsOf(runnable) >= briefMs && !this.mustDefer(runnable)
+    if (!isLong(lane)) return lane
+    const procedureOf = ({ first }: Lane<Ticket>) => first.item.runnable.procedure
+    return this.tickets.heads().filter(isLong)
+      .reduce((best, other) => this.owed.isOwedTurnOf(procedureOf(other), procedureOf(best)) ? other : best, lane)
+  }
+
+  /** The lane that gets the turn of this one: itself, unless a much shorter run may pass it. That may be passed in turn. */
+  private laneInPlaceOf(lane: Lane<Ticket>): Lane<Ticket> {
+    const { runnable } = lane.first.item
+    if (this.mustDefer(runnable) || this.turnMsOf(runnable) < briefMs) return lane
+    const passing = this.tickets.heads().find(({ first }) => this.lanes.mayPass(first.item.runnable, runnable))
+    return passing === undefined ? lane : this.laneInPlaceOf(passing)
   }
 
   /** Offers the turn to the first ticket of a lane, or sets that aside. */
@@ -439,7 +453,7 @@ export class Turns {
     const isDeferred = this.mustDefer(ticket.runnable)
     if (isDeferred) this.deferral?.tickets.push(ticket)
     if (!isDeferred && ticket.offer()) {
-      this.lanes.noteTurn(ticket.runnable)
+      this.owed.noteTurn(this.lanes.groupOf(ticket.runnable))
       this.beginTurn(pauseEndsMs)
     } else {
       // A suspended lane is not charged.
@@ -450,7 +464,8 @@ export class Turns {
 
   /** Whether a run must wait for another node. */
   private mustDefer(runnable: Runnable): boolean {
-    return this.deferral !== undefined && this.turnMsOf(runnable) >= briefMs && !this.lanes.isOwedTurn(runnable)
+    if (this.deferral === undefined || this.turnMsOf(runnable) < briefMs) return false
+    return !this.owed.isOwedTime(this.lanes.likelyMsOf(runnable))
   }
 
   /** Whether a run may begin now, and would leave quick work as much time again before then. */

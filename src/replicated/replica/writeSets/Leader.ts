@@ -193,7 +193,8 @@ export class Leader {
     const draft = queue.take(withWriteSets, evaluator, takesCalls ? undefined : 0)
     if (hasOtherWork || draft.requests.length > 0) {
       const weighsAll = turns.nowMs() < this.weighsAllUntilMs
-      return new Slice({ turns, agendas, evaluator, weighsAll, prefetcher: machine.tables?.prefetcher }, plan, draft)
+      const prefetcher = machine.tables?.prefetcher
+      return new Slice({ turns, agendas, evaluator, weighsAll, holdsLog, prefetcher }, plan, draft)
     }
     // All calls that it has looked at are slow.
     if (!queue.isEmpty) this.pause(restMs)

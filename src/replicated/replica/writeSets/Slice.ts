@@ -48,6 +48,8 @@ interface Dependencies {
   readonly evaluator: Pick<LeaderEvaluator, "answerLength" | "countStoredRows" | "find" | "weighChanges">
   /** Whether a recent write set was long. Otherwise light runs are not worth weighing. */
   readonly weighsAll: boolean
+  /** Whether it has the long time limit of a hold. */
+  readonly holdsLog: boolean
   readonly agendas: Agendas
   readonly prefetcher: Prefetcher | undefined
 }
@@ -328,7 +330,9 @@ export class Slice implements Pace {
     if (plan._tag === "SlowRow" && plan.service === service && !this.rows.has(service)) {
       return service.dueWork.rows.has(plan.row) ? plan : undefined
     }
-    if (this.mayRunRows) return agenda.next(this.hasLookedEnough)
+    // A row that nobody knows to be long would get the call's hold. Only a service without owners keeps its rows before its calls.
+    const leavesHold = plan._tag === "SlowCall" && this.with.holdsLog && agenda.hasOwners
+    if (this.mayRunRows && !leavesHold) return agenda.next(this.hasLookedEnough)
     this.cut.add(service)
     return undefined
   }
