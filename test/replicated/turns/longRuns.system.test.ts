@@ -131,6 +131,24 @@ it.effect("a call of 300 ms waits for one message, while three procedures begin 
     expect(yield* longestOf(2, 8, call)).toBeLessThan(4800 + 2500)
   }).pipe(onCluster))
 
+it.effect("the first call of 300 ms gets its answer beside long messages and long reads", () =>
+  Effect.gen(function* () {
+    const at = yield* Hub.client
+    yield* at("busy").Send({ ms: 4000, count: 30 })
+    yield* Effect.forkChild(Effect.replicateEffect(Effect.ignore(at("reader").Report({ ms: 4000, name: "" })), 30))
+    yield* Effect.sleep("9 seconds")
+    expect(yield* longestOf(1, 1, () => at("new").Other({ ms: 300, name: "" }))).toBeLessThan(4000 + 1500)
+  }).pipe(onCluster))
+
+it.effect("new actors with calls of 100 ms pass those with calls of three seconds", () =>
+  Effect.gen(function* () {
+    const at = yield* Hub.client
+    const slow = (caller: number, n: number) => Effect.ignore(at(`slow ${caller}.${n}`).Work({ ms: 3000, name: "" }))
+    yield* Effect.forkChild(longestOf(4, 30, slow))
+    yield* Effect.sleep("9 seconds")
+    expect(yield* longestOf(1, 6, (_, n) => at(`${n}`).Work({ ms: 100, name: "" }))).toBeLessThan(3000 + 2000)
+  }).pipe(onCluster))
+
 it.effect.each([2000, 2500])(
   "two readers get all their answers to reads of %i ms, and none runs twice",
   (ms) =>

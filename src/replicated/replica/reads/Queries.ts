@@ -27,7 +27,6 @@ import { lightMs, slowMs } from "../turns/Costs.ts"
 import type { LateStops } from "../turns/LateStops.ts"
 import type { LongReads } from "../turns/LongReads.ts"
 import { lateMs } from "../turns/times.ts"
-import { shortTryMs } from "../turns/ShortTries.ts"
 import { sliceMs } from "../turns/Turns.ts"
 
 /** A query that has passed its checks. */
@@ -270,7 +269,7 @@ export class Queries {
   }
 
   private shortTry(job: Job): Reading | undefined {
-    const { reading } = this.attempt(job, Math.min(shortTryMs, job.runnable.limitMs))
+    const { reading } = this.attempt(job, this.with.turns.shortTries.limitMsOf(job.runnable))
     if (reading === undefined) this.with.turns.failedShortTry(job.runnable)
     return reading
   }

@@ -2,7 +2,8 @@
  * Finds the quick actors among many that have turned slow together.
  *
  * An actor may be expected to be slow only because others were. If it queued with them, it would wait for a run of each. So it
- * first gets a short try. A quick run ends within that, and a slow one queues for a full turn.
+ * first gets a short try. A quick run ends within that, and a slow one queues for a full turn. If the others take seconds, a
+ * request would time out in that queue. So it gets a second try, which is longer.
  *
  * @module
  */
@@ -12,6 +13,10 @@ import { type Costs, type Named, slowMs, type Standing } from "./Costs.ts"
 
 /** The time limit of a short try. */
 export const shortTryMs = 10
+
+/** The time limit of a second try, and the least that the others must take for it. */
+const secondTryMs = 150
+const minMsForSecondTry = 1000
 
 const maxRemembered = 4096
 
@@ -25,7 +30,8 @@ const sortedPerTry = 256
 const nameOf = ({ actor, procedure }: Named): string => `${procedure} ${actor}`
 
 export class ShortTries {
-  private readonly failed = new Recent<true>(maxRemembered)
+  /** How many tries of an actor were stopped. */
+  private readonly failed = new Recent<number>(maxRemembered)
   private readonly failedRows = new Map<Standing, { readonly untilMs: number; count: number }>()
   private readonly costs: Costs
   private readonly nowMs: () => number
@@ -37,11 +43,15 @@ export class ShortTries {
 
   isNeeded(run: Runnable): boolean {
     const { costs } = this
-    if (costs.of(run) < slowMs || costs.isKnownSlow(run) || run.limitMs === Infinity || this.hasFailed(run)) {
-      return false
-    }
+    if (costs.of(run) < slowMs || costs.isKnownSlow(run) || run.limitMs === Infinity) return false
     if (costs.isUnstoppable(run)) return false
+    if (this.hasFailed(run)) return this.getsSecondTry(run)
     return run.isDue !== true || this.failedRowsLike(run).count < maxFailedRows
+  }
+
+  /** The time limit of the try that it needs. */
+  limitMsOf(run: Runnable): number {
+    return Math.min(this.hasFailed(run) ? secondTryMs : shortTryMs, run.limitMs)
   }
 
   /** Whether its short try was stopped, and it has not run since. */
@@ -50,13 +60,19 @@ export class ShortTries {
   }
 
   fail(run: Named, sortedRows: number): void {
-    this.failed.set(nameOf(run), true)
+    this.failed.set(nameOf(run), (this.failed.get(nameOf(run)) ?? 0) + 1)
     if (run.isDue) this.failedRowsLike(run).count += Math.max(1, sortedRows / sortedPerTry)
   }
 
   /** From now on the actor speaks for itself. */
   ran(run: Named): void {
     if (!this.failed.isEmpty) this.failed.delete(nameOf(run))
+  }
+
+  private getsSecondTry(run: Runnable): boolean {
+    const { costs } = this
+    const othersMs = Math.max(costs.of(run), costs.neededMs(run))
+    return run.isDue !== true && this.failed.get(nameOf(run)) === 1 && othersMs >= minMsForSecondTry
   }
 
   private failedRowsLike(run: Named): { count: number } {

@@ -6,8 +6,8 @@
 import { crowdOf, type Runnable } from "../../machine/run/Runnable.ts"
 import type { Costs, Named } from "./Costs.ts"
 import { isMuchShorter, type OwedTurns } from "./OwedTurns.ts"
-import { type ShortTries, shortTryMs } from "./ShortTries.ts"
-import { heldMs, togetherMs } from "./times.ts"
+import type { ShortTries } from "./ShortTries.ts"
+import { briefMs, heldMs, togetherMs } from "./times.ts"
 
 export class SlowLanes {
   /** The end of the slow run before a request first asked for a turn. It asks again after a short try. */
@@ -56,16 +56,26 @@ export class SlowLanes {
 
   /** How long the next turn of a run is expected to take. */
   turnMsOf(runnable: Runnable): number {
-    return this.shortTries.isNeeded(runnable) ? shortTryMs : this.costs.of(runnable)
+    return this.shortTries.isNeeded(runnable) ? this.shortTries.limitMsOf(runnable) : this.costs.of(runnable)
   }
 
   /** Whether a run may pass another whose turn it is. */
   mayPass(runnable: Runnable, other: Runnable): boolean {
-    const [ms, otherMs] = [this.likelyMsOf(runnable), this.likelyMsOf(other)]
+    const [ms, otherMs] = [this.passingMsOf(runnable), this.likelyMsOf(other)]
     if (!isMuchShorter(ms, otherMs)) return false
     if (this.owed.isOwedTurn(ms, this.groupOf(runnable))) return true
     const isTryOfBurst = this.shortTries.isNeeded(runnable) && this.costs.hasSlowSender(runnable)
     return !isTryOfBurst && this.owed.isOwedTime(ms, otherMs)
+  }
+
+  /**
+   * The time with which a run may pass others. A request that has had only a first try gets the benefit of the doubt, if nothing more
+   * is known of its procedure. Otherwise the lead would move while it waits, and each leader would begin with another first try.
+   */
+  passingMsOf(runnable: Runnable): number {
+    const stoppedMs = this.costs.wasStoppedAfter(runnable)
+    const isUntried = stoppedMs > 0 && stoppedMs < 2 * briefMs && this.costs.neededMs(runnable) <= stoppedMs
+    return isUntried && runnable.isDue !== true ? this.turnMsOf(runnable) : this.likelyMsOf(runnable)
   }
 
   /** A run has ended. If it comes again, as a live query does, it counts as new. */
@@ -77,7 +87,7 @@ export class SlowLanes {
    * A run that seems brief is stopped if it is not. Any other may need as long as others of its procedure, until it has ended for its
    * actor. If none of those was so long, it may need its whole time limit.
    */
-  likelyMsOf(runnable: Runnable): number {
+  private likelyMsOf(runnable: Runnable): number {
     const { costs } = this
     const [ms, stoppedMs, neededMs] = [
       this.turnMsOf(runnable),

@@ -418,7 +418,7 @@ export class Turns {
       const { runnable } = lane.first.item
       const waitMs = this.mustDefer(runnable) ? 0 : this.beginMs(runnable) - this.nowMs()
       if (waitMs < epsilonMs) {
-        this.offerTo(this.laneInPlaceOf(this.longestWaiting(lane)), -Infinity)
+        this.offerTo(this.laneInPlaceOf(this.longestWaiting(lane), tickets.heads()), -Infinity)
         continue
       }
       const pauseEndsMs = this.pauseEndMs(runnable)
@@ -440,11 +440,12 @@ export class Turns {
   }
 
   /** The lane that gets the turn of this one: itself, unless a much shorter run may pass it. That may be passed in turn. */
-  private laneInPlaceOf(lane: Lane<Ticket>): Lane<Ticket> {
+  private laneInPlaceOf(lane: Lane<Ticket>, heads: ReadonlyArray<Lane<Ticket>>): Lane<Ticket> {
     const { runnable } = lane.first.item
     if (this.mustDefer(runnable) || this.turnMsOf(runnable) < briefMs) return lane
-    const passing = this.tickets.heads().find(({ first }) => this.lanes.mayPass(first.item.runnable, runnable))
-    return passing === undefined ? lane : this.laneInPlaceOf(passing)
+    const others = heads.filter((other) => other !== lane)
+    const passing = others.find(({ first }) => this.lanes.mayPass(first.item.runnable, runnable))
+    return passing === undefined ? lane : this.laneInPlaceOf(passing, others)
   }
 
   /** Offers the turn to the first ticket of a lane, or sets that aside. */
@@ -465,7 +466,7 @@ export class Turns {
   /** Whether a run must wait for another node. */
   private mustDefer(runnable: Runnable): boolean {
     if (this.deferral === undefined || this.turnMsOf(runnable) < briefMs) return false
-    return !this.owed.isOwedTime(this.lanes.likelyMsOf(runnable))
+    return !this.owed.isOwedTime(this.lanes.passingMsOf(runnable))
   }
 
   /** Whether a run may begin now, and would leave quick work as much time again before then. */

@@ -26,7 +26,6 @@ import type { LateStops } from "../turns/LateStops.ts"
 import { briefMs, heldMs, lateMs } from "../turns/times.ts"
 import { nameOfRun, reportOf } from "../turns/names.ts"
 import { overrun } from "../turns/defects.ts"
-import { shortTryMs } from "../turns/ShortTries.ts"
 import { sliceMs } from "../turns/Turns.ts"
 import type { Plan, Slice, Timed } from "./Slice.ts"
 
@@ -164,7 +163,8 @@ export class TimeLimits {
   private limitOf(plan: Plan): number {
     const mostMs = this.hold?.limitMs ?? briefMs + slackMs
     if (plan._tag === "Quick" || this.hold !== undefined) return mostMs
-    return this.isShortTry(plan.runnable) ? shortTryMs : Math.min(this.allowedMs(plan.runnable) + slackMs, mostMs)
+    if (this.isShortTry(plan.runnable)) return this.with.turns.shortTries.limitMsOf(plan.runnable)
+    return Math.min(this.allowedMs(plan.runnable) + slackMs, mostMs)
   }
 
   /** Whether no other run can come before the one that a hold is for. Then it needs no slack, and others wait less. */
