@@ -252,7 +252,7 @@ export const privateParts: Record<string, () => unknown> = {
     const hasRun = await new Promise((resolve) =>
       setImmediate(() => {
         queueMicrotask(() => process.nextTick(() => resolve(true)))
-        runMicrotasks?.()
+        runMicrotasks()
         resolve(false)
       })
     )

@@ -5,6 +5,7 @@
  * @module
  */
 import { builtin } from "../builtin.ts"
+import { unfinishedRuns } from "./runMicrotasks.ts"
 
 const nothing = () => {}
 
@@ -26,8 +27,9 @@ const emptyStack = (): void => {
 export const markAsyncIds = (): () => void => {
   if ("Deno" in globalThis) return nothing
   const { executionAsyncId } = builtin("node:async_hooks")
-  const id = executionAsyncId()
+  const [id, runs] = [executionAsyncId(), unfinishedRuns()]
   return () => {
-    if (executionAsyncId() !== id) emptyStack()
+    // Between two `nextTick` callbacks, a stop may leave an entry on the stack although the id is right.
+    if (executionAsyncId() !== id || unfinishedRuns() !== runs) emptyStack()
   }
 }

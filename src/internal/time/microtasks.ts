@@ -31,7 +31,7 @@ const runAll = (): void => {
   const blame = currentBlame()
   while (true) {
     try {
-      runMicrotasks?.()
+      runMicrotasks()
       break
     } catch (error) {
       queueMicrotask(() => {
