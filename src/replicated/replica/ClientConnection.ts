@@ -311,13 +311,12 @@ export class ClientConnection implements Connection {
     { located }: Accepted,
     { hasToldTime, obstacle }: Pick<Reading, "hasToldTime" | "obstacle">,
   ): messages.Response | undefined {
-    if (obstacle !== undefined) {
-      const refuse = isLive === true && !mustNotWait(located) ? refusalOfStream : refusalFor
-      const refusal = { ...refuse(this.with.explain(obstacle), this.with.isDeploying), id }
-      return this.with.isAsGoodAsAny() ? inPlace(refusal, mustNotWait(located)) : refusal
-    }
     const referral = hasToldTime && consistency !== "stale" ? this.with.readClock.referral() : undefined
-    return referral && { ...referral, id }
+    if (referral !== undefined) return { ...referral, id }
+    if (obstacle === undefined) return undefined
+    const refuse = isLive === true && !mustNotWait(located) ? refusalOfStream : refusalFor
+    const refusal = { ...refuse(this.with.explain(obstacle), this.with.isDeploying), id }
+    return this.with.isAsGoodAsAny() ? inPlace(refusal, mustNotWait(located)) : refusal
   }
 
   private watch(request: messages.Watch, guard: Guard | undefined): void {

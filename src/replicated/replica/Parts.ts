@@ -227,8 +227,10 @@ export class Parts {
     core.turns.hasTransactions = (except) => machine.transactions.hasOpenBesides(except)
     const readClock = this.readClock = new ReadClock({ ...core, clock, tick })
     const longAnswers = this.longAnswers = prepared.longAnswers
+    const isLeader = () => this.isLeader
     this.queries = new Queries({
       ...core,
+      isLeader,
       lateStops,
       longAnswers,
       longReads,
@@ -238,7 +240,6 @@ export class Parts {
     this.partition = observerOf(prepared, leader, () => this.compatibility.inspectAgain())
     this.blocked = new BlockedRequests(this.queries, queue, origin)
 
-    const isLeader = () => this.isLeader
     this.compatibility = new Compatibility({ ...core, leader, reads, commonServices, installedEnd, others, isLeader })
     this.checkpoints = checkpoints
     this.comparison = new Comparison(self)

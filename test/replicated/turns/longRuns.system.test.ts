@@ -1,6 +1,6 @@
 /** Runs of a second or more move the lead, and send clients to other nodes. Everybody must still get a turn. */
 import { expect, it } from "@effect/vitest"
-import { Duration, Effect, References, Schema } from "effect"
+import { Clock, Duration, Effect, References, Schema, Stream } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { Actor, ReadOnly } from "@synod/synod"
 import { busyFor, TestCluster } from "@synod/synod/testing"
@@ -19,6 +19,7 @@ const Hub = Actor.make("Hub", {
     Rpc.make("Fill", { payload: { ms: Schema.Finite, procedure: Schema.Literals(["Work", "Third", "Fourth"]) } }),
     Rpc.make("Repeat", { payload: work }),
     Rpc.make("Report", { payload: work }).annotate(ReadOnly, true),
+    Rpc.make("Today", { payload: { ms: Schema.Finite }, success: Schema.Finite }).annotate(ReadOnly, true),
     Rpc.make("Counts", { success: Counts }).annotate(ReadOnly, true),
   ),
 })
@@ -45,6 +46,7 @@ const server = Actor.implement(Hub, {
       Effect.replicateEffect(Hub.send(key)[procedure]({ ms, name: "runs" }), 50, { discard: true }),
     Repeat: (work, hub) => hub.timer("tick", { every: "5 seconds" }).Other(work),
     Report: ({ ms, name }) => Effect.sync(() => void (busyFor(ms), reports.push(name))),
+    Today: ({ ms }) => Effect.tap(Clock.currentTimeMillis, () => Effect.sync(() => busyFor(ms))),
     Counts: (_, hub) => hub.state,
   },
 })
@@ -147,6 +149,26 @@ it.effect("new actors with calls of 100 ms pass those with calls of three second
     yield* Effect.forkChild(longestOf(4, 30, slow))
     yield* Effect.sleep("9 seconds")
     expect(yield* longestOf(1, 6, (_, n) => at(`${n}`).Work({ ms: 100, name: "" }))).toBeLessThan(3000 + 2000)
+  }).pipe(onCluster))
+
+it.effect("long reads that ask for the time get their answers while long messages move the lead", () =>
+  Effect.gen(function* () {
+    const at = yield* Hub.client
+    const read = () => Effect.asVoid(at("reader").Today({ ms: 1100 }))
+    yield* longestOf(1, 1, read)
+    yield* at("busy").Send({ ms: 4000, count: 30 })
+    expect(yield* longestOf(1, 10, read)).toBeLessThan(4000 + 1100 + 2000)
+  }).pipe(onCluster))
+
+it.effect("so do long live queries, beside a quick one of the same client", () =>
+  Effect.gen(function* () {
+    const answers = { long: 0, quick: 0 }
+    const follow = (name: keyof typeof answers, ms: number) =>
+      Effect.forkChild(Stream.runForEach(Hub.live(name).Today({ ms }), () => Effect.sync(() => answers[name]++)))
+    yield* Effect.all([follow("long", 1100), follow("quick", 0)])
+    yield* (yield* Hub.client)("busy").Send({ ms: 4000, count: 30 })
+    yield* Effect.sleep("60 seconds")
+    expect(Math.min(answers.long, answers.quick)).toBeGreaterThanOrEqual(7)
   }).pipe(onCluster))
 
 it.effect.each([2000, 2500])(

@@ -62,6 +62,7 @@ interface Dependencies extends Pick<Core, "machine" | "timers" | "turns" | "seed
   readonly longAnswers: LongAnswers
   readonly longReads: LongReads
   readonly momentOf: (service: ServiceInstance) => Timestamp
+  readonly isLeader: () => boolean
 }
 
 /** A query to run. */
@@ -96,6 +97,8 @@ const maxLiveWaitMs = 120_000
 /** It is a pause, because a client that moved to another node would have all its live queries run again. */
 const overdue: Obstacle = { why: "the read waits behind other long reads", isLasting: false, isPause: true }
 
+const notLeading: Obstacle = { why: "only the leader may answer a read that asks for the time", isLasting: false }
+
 /** A node makes and sends about so much JSON per millisecond. */
 const lengthPerMs = 65_536
 
@@ -118,6 +121,8 @@ export class Queries {
   private readonly waiting: Backlog<Queued>
   /** The actors whose last slow read had a short answer. The name of a read's actor includes its procedure. */
   private readonly withShortAnswers = new Recent<true>(maxRemembered)
+  /** The procedures whose last slow read has asked for the time. */
+  private readonly askingForTime = new Set<string>()
   private isAwake = false
   /** Why the replica has stopped. A read that was put off may come back after that. */
   private ending: Obstacle | undefined
@@ -148,10 +153,11 @@ export class Queries {
     this.enqueue(job)
   }
 
-  /** Whether a query needs a turn of its own. One in quarantine does not, since it dies at once. */
-  isSlow({ query, runnable }: Job): boolean {
+  /** Whether a query needs a turn of its own. One that is refused without a run does not. */
+  isSlow(job: Job): boolean {
     const { turns } = this.with
-    return turns.isSlow(runnable) && turns.overruns.defectOf(query, nameOf) === undefined
+    return turns.isSlow(job.runnable) && turns.overruns.defectOf(job.query, nameOf) === undefined &&
+      !this.isForLeader(job)
   }
 
   /** Whether a query has to wait for the answer of another, or until the other nodes know that it is long. */
@@ -199,6 +205,13 @@ export class Queries {
     if (this.ending !== undefined) return job.then(refused(this.ending))
     this.waiting.push(job)
     this.wake()
+  }
+
+  /** Whether a long read would probably be run in vain, and then be referred to the leader. By then, another node may lead. */
+  private isForLeader({ query, runnable }: Job): boolean {
+    const { isLeader, longReads } = this.with
+    return this.askingForTime.has(runnable.procedure) && query.request.consistency !== "stale" && !isLeader() &&
+      longReads.isLong(runnable)
   }
 
   /** Whether a long read is no longer worth its time. */
@@ -255,7 +268,7 @@ export class Queries {
     const ms = turns.nowMs() - beginMs
     if (reading === undefined) return { reading: this.afterStop(job, limitMs, ms), ms }
     this.ended(job, reading, Math.max(ms, sendingMsOf(reading)))
-    longReads.ended(job.runnable, ms)
+    if (reading.obstacle !== notLeading) longReads.ended(job.runnable, ms)
     return { reading, ms }
   }
 
@@ -279,6 +292,7 @@ export class Queries {
     const { ms, reading } = this.attempt(job, limitMs)
     if (reading !== undefined) return reading
     this.ran(job, limitMs, false)
+    if (this.with.machine.hasToldTime) this.noteTime(job, true)
     const growth = this.with.timers.heapGrowth?.(job.runnable.procedure)
     const ofMemory = turns.overruns.noteGrowth(job.runnable, limitMs, growth)
     if (ofMemory !== undefined) return this.stopped(job, limitMs, ofMemory)
@@ -311,9 +325,16 @@ export class Queries {
   }
 
   private ended(job: Job, reading: Reading, ms: number): void {
+    if (reading.obstacle === notLeading) return this.with.longReads.dropped(job.runnable)
     this.ran(job, ms, true)
+    if (ms >= slowMs) this.noteTime(job, reading.hasToldTime)
     if (isLong(reading)) this.withShortAnswers.delete(job.runnable.actor)
     else if (ms >= slowMs) this.withShortAnswers.set(job.runnable.actor, true)
+  }
+
+  private noteTime({ runnable: { procedure } }: Job, hasToldTime: boolean): void {
+    if (hasToldTime) this.askingForTime.add(procedure)
+    else this.askingForTime.delete(procedure)
   }
 
   private ran({ query, runnable }: Job, ms: number, hasEnded: boolean): void {
@@ -321,7 +342,9 @@ export class Queries {
     if (turns.overruns.defectOf(query, nameOf) === undefined) turns.ran(runnable, ms, hasEnded)
   }
 
-  private readNoted({ awaited, query, runnable }: Job): Reading {
+  private readNoted(job: Job): Reading {
+    const { awaited, query, runnable } = job
+    if (this.isForLeader(job)) return { ...refused(notLeading), hasToldTime: true }
     const { crashes } = this.with.turns
     const refusal = crashes.begin(runnable, query, nameOf)
     if (refusal !== undefined) return died(refusal.message, "Overrun")
