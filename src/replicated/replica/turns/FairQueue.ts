@@ -61,7 +61,7 @@ const maxCorrectedMs = slowMs
 /** Items below this cost have size 0. Each further size costs four times as much. */
 const longMs = 4 * slowMs
 
-const sizeOf = (costMs: number): number => costMs < longMs ? 0 : 1 + Math.floor(Math.log2(costMs / longMs) / 2)
+export const sizeOf = (costMs: number): number => costMs < longMs ? 0 : 1 + Math.floor(Math.log2(costMs / longMs) / 2)
 
 const byEnd = <A>(a: Place<A>, b: Place<A>): number => a.endMs - b.endMs || a.arrival - b.arrival
 
@@ -99,7 +99,7 @@ export class FairQueue<A> {
   private readonly procedures = new Map<string, Procedure<A>>()
   /** Those with a lane that is not suspended. */
   private readonly waiting = new Set<Procedure<A>>()
-  /** What the latest procedure to run had used before. One that has been idle starts from there, and saves nothing up. */
+  /** The least that a waiting procedure had used before the latest run. One that has been idle starts from there, and saves nothing up. */
   private usedMs = 0
   private arrivals = 0
   /** The items that have gone before those of other procedures, and what they were charged. */
@@ -234,6 +234,8 @@ export class FairQueue<A> {
 
   private charge({ costMs, endMs, lane, procedure }: Place<A>): void {
     this.usedMs = procedure.usedMs
+    // A lane may be taken out of turn.
+    if (this.waiting.size > 1) { for (const { usedMs } of this.waiting) this.usedMs = Math.min(this.usedMs, usedMs) }
     procedure.usedMs += procedure.size === 0 ? costMs : costMs / this.shareOf(procedure)
     procedure.sharedMs += costMs / procedure.places.size
     procedure.ends.set(lane.name, endMs)

@@ -5,21 +5,18 @@
  */
 import { crowdOf, type Runnable } from "../../machine/run/Runnable.ts"
 import type { Costs, Named } from "./Costs.ts"
-import { isMuchShorter, type OwedTurns } from "./OwedTurns.ts"
 import type { ShortTries } from "./ShortTries.ts"
-import { briefMs, heldMs, togetherMs } from "./times.ts"
+import { deposingMs, heldMs, togetherMs } from "./times.ts"
 
 export class SlowLanes {
   /** The end of the slow run before a request first asked for a turn. It asks again after a short try. */
   private readonly cameAfterMs = new WeakMap<Named, number>()
   private readonly costs: Costs
   private readonly shortTries: ShortTries
-  private readonly owed: OwedTurns
 
-  constructor(costs: Costs, shortTries: ShortTries, owed: OwedTurns) {
+  constructor(costs: Costs, shortTries: ShortTries) {
     this.costs = costs
     this.shortTries = shortTries
-    this.owed = owed
   }
 
   /** These groups share the time for slow runs equally. */
@@ -59,42 +56,38 @@ export class SlowLanes {
     return this.shortTries.isNeeded(runnable) ? this.shortTries.limitMsOf(runnable) : this.costs.of(runnable)
   }
 
-  /** Whether a run may pass another whose turn it is. */
-  mayPass(runnable: Runnable, other: Runnable): boolean {
-    const [ms, otherMs] = [this.passingMsOf(runnable), this.likelyMsOf(other)]
-    if (!isMuchShorter(ms, otherMs)) return false
-    if (this.owed.isOwedTurn(ms, this.groupOf(runnable))) return true
-    const isTryOfBurst = this.shortTries.isNeeded(runnable) && this.costs.hasSlowSender(runnable)
-    return !isTryOfBurst && this.owed.isOwedTime(ms, otherMs)
+  /**
+   * How long it may take. A run that seems brief is stopped if it is not. Any other may need as long as others of its procedure,
+   * until it has ended for its actor. If none of those was so long, it may need its whole time limit.
+   */
+  likelyMsOf(runnable: Runnable): number {
+    const { costs } = this
+    const [ms, neededMs] = [this.turnMsOf(runnable), costs.neededMs(runnable)]
+    if (ms < heldMs || this.isKnown(runnable)) return ms
+    return neededMs <= Math.max(costs.wasStoppedAfter(runnable), ms / 2) ? runnable.limitMs : Math.max(ms, neededMs)
   }
 
   /**
-   * The time with which a run may pass others. A request that has had only a first try gets the benefit of the doubt, if nothing more
-   * is known of its procedure. Otherwise the lead would move while it waits, and each leader would begin with another first try.
+   * The time with which a run may pass others. One that has had no more than a first try gets the benefit of the doubt, unless its
+   * procedure has had long runs. Otherwise the lead would move while it waits, and each leader would begin with another first try.
    */
   passingMsOf(runnable: Runnable): number {
-    const stoppedMs = this.costs.wasStoppedAfter(runnable)
-    const isUntried = stoppedMs > 0 && stoppedMs < 2 * briefMs && this.costs.neededMs(runnable) <= stoppedMs
-    return isUntried && runnable.isDue !== true ? this.turnMsOf(runnable) : this.likelyMsOf(runnable)
+    const seenMs = Math.max(this.costs.wasStoppedAfter(runnable), this.costs.neededMs(runnable))
+    return seenMs < deposingMs ? this.turnMsOf(runnable) : this.likelyMsOf(runnable)
+  }
+
+  /** Whether the latest run for this actor was slow, and has ended by itself. */
+  isKnown(runnable: Runnable): boolean {
+    return this.costs.isKnownSlow(runnable) && this.costs.wasStoppedAfter(runnable) === 0
+  }
+
+  /** Whether its turn is a short try, which the other messages of its sender have failed. */
+  isTryOfBurst(runnable: Runnable): boolean {
+    return this.shortTries.isNeeded(runnable) && this.costs.hasSlowSender(runnable)
   }
 
   /** A run has ended. If it comes again, as a live query does, it counts as new. */
   forget(runnable: Named): void {
     this.cameAfterMs.delete(runnable)
-  }
-
-  /**
-   * A run that seems brief is stopped if it is not. Any other may need as long as others of its procedure, until it has ended for its
-   * actor. If none of those was so long, it may need its whole time limit.
-   */
-  private likelyMsOf(runnable: Runnable): number {
-    const { costs } = this
-    const [ms, stoppedMs, neededMs] = [
-      this.turnMsOf(runnable),
-      costs.wasStoppedAfter(runnable),
-      costs.neededMs(runnable),
-    ]
-    if (ms < heldMs || (costs.isKnownSlow(runnable) && stoppedMs === 0)) return ms
-    return neededMs <= Math.max(stoppedMs, ms / 2) ? runnable.limitMs : Math.max(ms, neededMs)
   }
 }

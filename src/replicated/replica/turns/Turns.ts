@@ -12,6 +12,7 @@
  * @module
  */
 import { Number as Num, Record } from "effect"
+import { violated } from "../../../internal/invariant.ts"
 import type { Timers } from "../../../internal/time/Timers.ts"
 import type { Runnable } from "../../machine/run/Runnable.ts"
 import { hasEnded, type LongRun } from "../../machine/WriteSet.ts"
@@ -19,7 +20,7 @@ import { Costs, type Named, slowMs } from "./Costs.ts"
 import { Crashes, type CrashNotes } from "./Crashes.ts"
 import { FairQueue, type Lane } from "./FairQueue.ts"
 import { FutileRuns } from "./FutileRuns.ts"
-import { briefMs } from "./times.ts"
+import { briefMs, deposingMs } from "./times.ts"
 import { Overruns } from "./Overruns.ts"
 import { OwedTurns } from "./OwedTurns.ts"
 import { RowHooks } from "./RowHooks.ts"
@@ -53,8 +54,7 @@ export type Class = keyof typeof shares
 /** A class counts as active for so long after its work. After a slow run that is an eighth of the run, within these bounds. */
 const quietMs = { minimum: 5, maximum: 25 }
 
-/** A run of an election timeout may change the leader. Clients then need some time to find the next one. */
-const deposingMs = 2 * briefMs
+/** The time that clients need to find the next leader. */
 const searchMs = 300
 
 /** The least time that quick work gets after a slow run. */
@@ -155,14 +155,16 @@ export class Turns {
   /** Whether installed rows wait for the store. Its replica sets this. */
   isStoring: () => boolean = () => false
   private readonly accounts = Record.map(shares, (terms) => new Account(terms))
-  private readonly owed = new OwedTurns(() => this.nowMs())
-  private readonly lanes = new SlowLanes(this.costs, this.shortTries, this.owed)
+  private readonly lanes = new SlowLanes(this.costs, this.shortTries)
+  private readonly owed = new OwedTurns(this.lanes, () => this.nowMs())
   private readonly tickets = new FairQueue<Ticket>({
     procedureOf: ({ runnable }) => this.lanes.groupOf(runnable),
     costOf: ({ runnable }) => this.lanes.turnMsOf(runnable),
   })
   /** The latest slow run, and how long all have taken together. */
   private slow = { endMs: -Infinity, ms: 0, totalMs: 0 }
+  /** Until when clients and due rows may still be on their way to a new leader. No slow run gets a turn before then. */
+  private settledMs = -Infinity
   /** How long all quick work has taken together. */
   private quickMs = 0
   /** The longest run lately. One of half its length keeps it from being forgotten. */
@@ -294,11 +296,12 @@ export class Turns {
     this.shortTries.ran(runnable)
     if (ms < slowMs) return
     if (hasEnded) this.lanes.forget(runnable)
-    this.owed.noteRun(runnable.procedure, ms, hasEnded)
+    this.owed.noteRun(runnable, ms, hasEnded)
     if (2 * ms >= this.longestRunMs) {
       this.longest = { ms: Math.max(ms, this.longestRunMs), untilMs: this.nowMs() + rememberedMs }
     }
     this.slow = { endMs: this.nowMs(), ms, totalMs: this.slow.totalMs + ms }
+    this.settledMs = Math.max(this.settledMs, this.nowMs() + settlingMsAfter(ms))
   }
 
   /** Notes a short try that was stopped, and how many due rows must be sorted again. Quick work goes before the next one. */
@@ -352,6 +355,7 @@ export class Turns {
     const endMs = this.nowMs()
     this.sendingSinceMs = undefined
     this.slow = { endMs, ms: Math.max(ms, Math.min(ms + endMs - sendingSinceMs, briefMs)), totalMs }
+    this.settledMs = Math.max(this.settledMs, endMs + settlingMsAfter(ms))
     if (this.tickets.isReady) this.offerAfter(0)
   }
 
@@ -367,6 +371,7 @@ export class Turns {
     deferral.cancel()
     this.deferral = undefined
     this.hasDeferred = deferral.tickets.length > 0
+    this.owed.noteDeferred(deferral.tickets.map(({ runnable }) => runnable))
     for (const ticket of deferral.tickets) this.awaitTurn(ticket)
   }
 
@@ -418,7 +423,7 @@ export class Turns {
       const { runnable } = lane.first.item
       const waitMs = this.mustDefer(runnable) ? 0 : this.beginMs(runnable) - this.nowMs()
       if (waitMs < epsilonMs) {
-        this.offerTo(this.laneInPlaceOf(this.longestWaiting(lane), tickets.heads()), -Infinity)
+        this.offerTo(this.laneInPlaceOf(lane), -Infinity)
         continue
       }
       const pauseEndsMs = this.pauseEndMs(runnable)
@@ -429,23 +434,12 @@ export class Turns {
     if (tickets.isReady) this.offerAfter(restMs)
   }
 
-  /** If this lane's run is long, the one whose procedure has waited longest for a long run. */
-  private longestWaiting(lane: Lane<Ticket>): Lane<Ticket> {
-    const isLong = ({ first: { item: { runnable } } }: Lane<Ticket>) =>
-      this.turnMsOf(runnable) >= briefMs && !this.mustDefer(runnable)
-    if (!isLong(lane)) return lane
-    const procedureOf = ({ first }: Lane<Ticket>) => first.item.runnable.procedure
-    return this.tickets.heads().filter(isLong)
-      .reduce((best, other) => this.owed.isOwedTurnOf(procedureOf(other), procedureOf(best)) ? other : best, lane)
-  }
-
-  /** The lane that gets the turn of this one: itself, unless a much shorter run may pass it. That may be passed in turn. */
-  private laneInPlaceOf(lane: Lane<Ticket>, heads: ReadonlyArray<Lane<Ticket>>): Lane<Ticket> {
-    const { runnable } = lane.first.item
-    if (this.mustDefer(runnable) || this.turnMsOf(runnable) < briefMs) return lane
-    const others = heads.filter((other) => other !== lane)
-    const passing = others.find(({ first }) => this.lanes.mayPass(first.item.runnable, runnable))
-    return passing === undefined ? lane : this.laneInPlaceOf(passing, others)
+  /** The lane that gets the turn of this one. */
+  private laneInPlaceOf({ first }: Lane<Ticket>): Lane<Ticket> {
+    const heads = new Map(this.tickets.heads().map((lane) => [lane.first.item.runnable, lane]))
+    const isLong = (runnable: Runnable) => this.turnMsOf(runnable) >= briefMs && !this.mustDefer(runnable)
+    return heads.get(this.owed.choose(first.item.runnable, [...heads.keys()], isLong)) ??
+      violated("a run without a lane has the turn")
   }
 
   /** Offers the turn to the first ticket of a lane, or sets that aside. */
@@ -454,7 +448,7 @@ export class Turns {
     const isDeferred = this.mustDefer(ticket.runnable)
     if (isDeferred) this.deferral?.tickets.push(ticket)
     if (!isDeferred && ticket.offer()) {
-      this.owed.noteTurn(this.lanes.groupOf(ticket.runnable))
+      this.owed.noteTurn(ticket.runnable)
       this.beginTurn(pauseEndsMs)
     } else {
       // A suspended lane is not charged.
@@ -465,8 +459,7 @@ export class Turns {
 
   /** Whether a run must wait for another node. */
   private mustDefer(runnable: Runnable): boolean {
-    if (this.deferral === undefined || this.turnMsOf(runnable) < briefMs) return false
-    return !this.owed.isOwedTime(this.lanes.passingMsOf(runnable))
+    return this.deferral !== undefined && this.turnMsOf(runnable) >= briefMs && !this.owed.mayOverlapRead(runnable)
   }
 
   /** Whether a run may begin now, and would leave quick work as much time again before then. */
@@ -493,9 +486,8 @@ export class Turns {
     const busyMs = this.hasTransactions(runnable.transaction) ? this.nowMs() : activeMs
     const pauseEndMs = this.pauseEndMs(runnable)
     const quietAtMs = Math.max(endMs, busyMs) + Num.clamp(ms / 8, quietMs)
-    const settledMs = endMs + settlingMsAfter(ms)
     const restedMs = Math.min(this.triedMs + 3 * shortTryMs, Math.max(this.triedMs, activeMs) + quietMs.minimum)
-    return Math.max(this.turnEndsMs, settledMs, restedMs, Math.min(pauseEndMs, quietAtMs))
+    return Math.max(this.turnEndsMs, this.settledMs, restedMs, Math.min(pauseEndMs, quietAtMs))
   }
 
   /** When the pause before a slow run ends, even if quick work goes on. */

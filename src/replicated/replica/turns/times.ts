@@ -10,6 +10,9 @@ export const briefMs = 250
 /** A run that is expected to take this long gets a hold at once. Any other is stopped after `briefMs`. */
 export const heldMs = 0.8 * briefMs
 
+/** A run of an election timeout may change the leader. */
+export const deposingMs = 2 * briefMs
+
 /** If a stop comes this late, the whole process may have been paused. */
 export const lateMs = 250
 
