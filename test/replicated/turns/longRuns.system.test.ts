@@ -2,7 +2,7 @@
 import { expect, it } from "@effect/vitest"
 import { Clock, Duration, Effect, References, Schema, Stream } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
-import { Actor, ReadOnly } from "@synod/synod"
+import { Actor, ReadOnly, Transaction } from "@synod/synod"
 import { busyFor, TestCluster } from "@synod/synod/testing"
 
 const work = { ms: Schema.Finite, name: Schema.String }
@@ -169,6 +169,26 @@ it.effect("so do long live queries, beside a quick one of the same client", () =
     yield* (yield* Hub.client)("busy").Send({ ms: 4000, count: 30 })
     yield* Effect.sleep("60 seconds")
     expect(Math.min(answers.long, answers.quick)).toBeGreaterThanOrEqual(7)
+  }).pipe(onCluster))
+
+it.effect("five callers with runs of 400 ms take turns while messages of a second move the lead", () =>
+  Effect.gen(function* () {
+    const at = yield* Hub.client
+    const call = (caller: number) => at(`${caller}`).Other({ ms: 400, name: "" })
+    yield* longestOf(5, 2, call)
+    yield* at("busy").Send({ ms: 1000, count: 100 })
+    expect(yield* longestOf(5, 12, call)).toBeLessThan(7000)
+  }).pipe(onCluster))
+
+it.effect("each slow call of a transaction waits for one run of 500 ms, so five of them commit in time", () =>
+  Effect.gen(function* () {
+    const at = yield* Hub.client
+    const step = Effect.delay(at("patient").Other({ ms: 300, name: "steps" }), 30)
+    yield* step
+    yield* Effect.forkChild(Effect.replicateEffect(at("busy").Work({ ms: 500, name: "" }), 200))
+    yield* Effect.sleep("3 seconds")
+    yield* Transaction.run(Effect.replicateEffect(step, 5))
+    expect(yield* at("patient").Counts()).toEqual({ steps: 6 })
   }).pipe(onCluster))
 
 it.effect.each([2000, 2500])(

@@ -52,6 +52,9 @@ interface Place<A> {
 /** So many lanes per procedure keep their debt after they have emptied. */
 const maxDebtors = 1024
 
+/** So many lanes are assumed to wait in another queue. More of them at once would be a crowd. */
+const lanesElsewhere = 16
+
 /** The most places that one look corrects. */
 const maxCorrections = 256
 
@@ -190,6 +193,14 @@ export class FairQueue<A> {
       procedure.usedMs += ms
       leftMs -= ms
     }
+  }
+
+  /** Notes that a lane has had a turn in another queue. It then goes after the lanes whose turns are longer ago. */
+  noteTurnElsewhere(name: string, item: A): void {
+    const costMs = this.weights.costOf(item)
+    const procedure = this.procedureOf(item, costMs)
+    procedure.sharedMs += costMs / lanesElsewhere
+    procedure.ends.set(name, procedure.sharedMs + costMs)
   }
 
   /** Passes over a lane until it is resumed. */

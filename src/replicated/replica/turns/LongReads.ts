@@ -19,9 +19,8 @@ import type { Runnable } from "../../machine/run/Runnable.ts"
 import type { Core } from "../core.ts"
 import { sendNotice } from "./notices.ts"
 import type { Stop } from "./Overruns.ts"
-import { briefMs } from "./times.ts"
+import { briefMs, settlingMsAfter } from "./times.ts"
 import { reportOf } from "./names.ts"
-import { settlingMsAfter } from "./Turns.ts"
 
 /** Without a notice, a read gets twice its usual time, within these bounds. A client waits longer than that for a silent node. */
 const unannouncedMs = { minimum: briefMs, maximum: 1000 }

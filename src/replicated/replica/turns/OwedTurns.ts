@@ -10,7 +10,7 @@ import type { Runnable } from "../../machine/run/Runnable.ts"
 import type { Named } from "./Costs.ts"
 import { sizeOf } from "./FairQueue.ts"
 import type { SlowLanes } from "./SlowLanes.ts"
-import { briefMs, deposingMs, heldMs } from "./times.ts"
+import { briefMs, deposingMs, heldMs, settlingMsAfter } from "./times.ts"
 
 interface Ended {
   readonly ms: number
@@ -114,6 +114,8 @@ export class OwedTurns {
   /** Together they are owed as much time as it has taken, up to a maximum. */
   private isOwedTime(ms: number, maxMs: number): boolean {
     const untilMs = this.nowMs() + ms
-    return this.runs.some((run) => isMuchShorter(ms, run.ms) && untilMs <= run.endMs + Math.min(run.ms, maxMs))
+    return this.runs.some((run) =>
+      isMuchShorter(ms, run.ms) && untilMs <= run.endMs + settlingMsAfter(run.ms) + Math.min(run.ms, maxMs)
+    )
   }
 }

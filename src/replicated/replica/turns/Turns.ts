@@ -20,7 +20,7 @@ import { Costs, type Named, slowMs } from "./Costs.ts"
 import { Crashes, type CrashNotes } from "./Crashes.ts"
 import { FairQueue, type Lane } from "./FairQueue.ts"
 import { FutileRuns } from "./FutileRuns.ts"
-import { briefMs, deposingMs } from "./times.ts"
+import { briefMs, deposingMs, settlingMsAfter } from "./times.ts"
 import { Overruns } from "./Overruns.ts"
 import { OwedTurns } from "./OwedTurns.ts"
 import { RowHooks } from "./RowHooks.ts"
@@ -54,11 +54,8 @@ export type Class = keyof typeof shares
 /** A class counts as active for so long after its work. After a slow run that is an eighth of the run, within these bounds. */
 const quietMs = { minimum: 5, maximum: 25 }
 
-/** The time that clients need to find the next leader. */
-const searchMs = 300
-
-/** The least time that quick work gets after a slow run. */
-export const settlingMsAfter = (runMs: number): number => runMs < deposingMs ? 0 : searchMs
+/** Clients leave a node that is silent for this long. After a shorter write they search only if the lead has moved. */
+const silentMs = 1000
 
 /** An ordinary call needs a quick answer. One that adds due rows in bulk gains more from long slices. */
 export type CallKind = "ordinary" | "bulk"
@@ -291,7 +288,7 @@ export class Turns {
   }
 
   /** Notes a run that has just ended by itself, or was stopped. Call it outside any time limit. */
-  ran(runnable: Named, ms: number, hasEnded = true): void {
+  ran(runnable: Named & Pick<Runnable, "isRead">, ms: number, hasEnded = true): void {
     this.costs.note(runnable, ms, hasEnded)
     this.shortTries.ran(runnable)
     if (ms < slowMs) return
@@ -301,7 +298,7 @@ export class Turns {
       this.longest = { ms: Math.max(ms, this.longestRunMs), untilMs: this.nowMs() + rememberedMs }
     }
     this.slow = { endMs: this.nowMs(), ms, totalMs: this.slow.totalMs + ms }
-    this.settledMs = Math.max(this.settledMs, this.nowMs() + settlingMsAfter(ms))
+    if (ms >= silentMs || runnable.isRead === true) this.settle(ms)
   }
 
   /** Notes a short try that was stopped, and how many due rows must be sorted again. Quick work goes before the next one. */
@@ -323,6 +320,9 @@ export class Turns {
   /** Learns from a long run at another node. Clients have waited for that too, so their calls go before any due row. */
   hear(run: LongRun): void {
     this.ran(run, run.ms, hasEnded(run))
+    this.settle(run.ms)
+    const runnable = { ...run, limitMs: Infinity }
+    this.tickets.noteTurnElsewhere(this.lanes.laneOf(runnable, this.slow.endMs), { runnable, offer: () => false })
     if (run.nextTryMs !== undefined) this.overruns.limitNextTry(run, run.nextTryMs)
     if (run.culprit !== undefined) this.overruns.probations.add(run, run.culprit)
     if (run.bystander !== undefined) this.overruns.probations.cut(run, run.bystander)
@@ -355,7 +355,7 @@ export class Turns {
     const endMs = this.nowMs()
     this.sendingSinceMs = undefined
     this.slow = { endMs, ms: Math.max(ms, Math.min(ms + endMs - sendingSinceMs, briefMs)), totalMs }
-    this.settledMs = Math.max(this.settledMs, endMs + settlingMsAfter(ms))
+    this.settle(ms)
     if (this.tickets.isReady) this.offerAfter(0)
   }
 
@@ -380,6 +380,10 @@ export class Turns {
     this.tickets.clear()
     this.cancelOffer?.()
     this.cancelOffer = undefined
+  }
+
+  private settle(runMs: number): void {
+    this.settledMs = Math.max(this.settledMs, this.nowMs() + settlingMsAfter(runMs))
   }
 
   private awaitsStore(work: keyof Turns["storingUntilMs"]): boolean {

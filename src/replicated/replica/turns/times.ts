@@ -1,5 +1,5 @@
 /**
- * The time limits that a run may get in place of its own.
+ * The times that several parts of the scheduler share.
  *
  * @module
  */
@@ -12,6 +12,12 @@ export const heldMs = 0.8 * briefMs
 
 /** A run of an election timeout may change the leader. */
 export const deposingMs = 2 * briefMs
+
+/** The time that clients need to find the next leader. */
+const searchMs = 300
+
+/** The least time that quick work gets after a slow run. */
+export const settlingMsAfter = (runMs: number): number => runMs < deposingMs ? 0 : searchMs
 
 /** If a stop comes this late, the whole process may have been paused. */
 export const lateMs = 250
