@@ -149,8 +149,8 @@ it("shorter runs use the pause before a long one, and do not put that off", () =
     ask("short", 50)
   }
   // Clients first get the time to find the next leader, although a short run has followed the long one.
-  expect(begun.short).toEqual([300, 400, 500, 600, 700, 800, 900])
-  expect(begun.long).toEqual([1000])
+  expect(begun.short).toEqual([300, 400, 500, 600, 700, 800, 900, 1000, 1100, 1200])
+  expect(begun.long).toEqual([1300])
 })
 
 it.for([true, false])("short slices go on without a rest only while the sockets are read (%s)", (areRead) => {

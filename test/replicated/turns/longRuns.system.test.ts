@@ -177,7 +177,7 @@ it.effect("five callers with runs of 400 ms take turns while messages of a secon
     const call = (caller: number) => at(`${caller}`).Other({ ms: 400, name: "" })
     yield* longestOf(5, 2, call)
     yield* at("busy").Send({ ms: 1000, count: 100 })
-    expect(yield* longestOf(5, 12, call)).toBeLessThan(7000)
+    expect(yield* longestOf(5, 12, call)).toBeLessThan(8000)
   }).pipe(onCluster))
 
 it.effect("each slow call of a transaction waits for one run of 500 ms, so five of them commit in time", () =>

@@ -183,8 +183,8 @@ export class Turns {
   private sendingSinceMs: number | undefined
   /** Set while long runs wait for a long read at another node. */
   private deferral: { readonly tickets: Array<Ticket>; readonly cancel: () => void } | undefined
-  /** Whether any have just done so. Then the next one has only the least pause, and goes before the next read. */
-  private hasDeferred = false
+  /** Whether a long run has just done so, or was passed after its pause. Then the next one has only the least pause, and goes before the next read. */
+  private hasWaited = false
   private cancelOffer: (() => void) | undefined
   private readonly with: Dependencies
 
@@ -370,7 +370,7 @@ export class Turns {
     if (deferral === undefined) return
     deferral.cancel()
     this.deferral = undefined
-    this.hasDeferred = deferral.tickets.length > 0
+    this.hasWaited = deferral.tickets.length > 0
     this.owed.noteDeferred(deferral.tickets.map(({ runnable }) => runnable))
     for (const ticket of deferral.tickets) this.awaitTurn(ticket)
   }
@@ -427,7 +427,10 @@ export class Turns {
       const { runnable } = lane.first.item
       const waitMs = this.mustDefer(runnable) ? 0 : this.beginMs(runnable) - this.nowMs()
       if (waitMs < epsilonMs) {
-        this.offerTo(this.laneInPlaceOf(lane), -Infinity)
+        const chosen = this.laneInPlaceOf(lane)
+        const isPassed = 2 * this.turnMsOf(chosen.first.item.runnable) <= this.turnMsOf(runnable) && chosen !== lane
+        this.offerTo(chosen, -Infinity)
+        this.hasWaited ||= isPassed
         continue
       }
       const pauseEndsMs = this.pauseEndMs(runnable)
@@ -475,7 +478,7 @@ export class Turns {
   private beginTurn(pauseEndsMs: number): void {
     this.pauseEndsMs = pauseEndsMs
     this.turnEndsMs = this.nowMs() + turnMs
-    this.hasDeferred = false
+    this.hasWaited = false
   }
 
   private turnMsOf(runnable: Runnable): number {
@@ -497,7 +500,7 @@ export class Turns {
   /** When the pause before a slow run ends, even if quick work goes on. */
   private pauseEndMs(runnable: Runnable): number {
     const { endMs, ms } = this.slow
-    const ownMs = this.hasDeferred ? 0 : this.turnMsOf(runnable)
+    const ownMs = this.hasWaited ? 0 : this.turnMsOf(runnable)
     const leastMs = this.shortTries.isNeeded(runnable) ? 0 : Math.min(ms, briefMs)
     const leftMs = this.pauseEndsMs > endMs ? this.pauseEndsMs - endMs : Infinity
     return endMs + Math.max(leastMs, Math.min(ownMs, leftMs))
