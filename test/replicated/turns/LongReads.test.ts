@@ -33,7 +33,7 @@ it("it waits for a node that has asked although it knew of that claim, or both w
   expect(asksAfter("a 0")).toBe(false)
 })
 
-it.each([["ann", 0], ["bob", 1]])("after ann's read and a long write, %s asks at once %i times", (actor, count) => {
+it.each([["ann", 0], ["eve", 1]])("after ann's read and a long write, %s asks at once %i times", (actor, count) => {
   const after = () => () => {}
   const turns = new Turns({ nowMs: () => 0, after })
   let notices = 0

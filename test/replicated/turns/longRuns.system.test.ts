@@ -191,6 +191,18 @@ it.effect("each slow call of a transaction waits for one run of 500 ms, so five 
     expect(yield* at("patient").Counts()).toEqual({ steps: 6 })
   }).pipe(onCluster))
 
+it.effect.each([9000, 10_500, 12_000, 16_000])(
+  "the first read of 300 ms, after %i ms, goes before the next read of an actor that also has long messages",
+  (afterMs) =>
+    Effect.gen(function* () {
+      const at = yield* Hub.client
+      yield* at("busy").Send({ ms: 3500, count: 30 })
+      yield* Effect.forkChild(Effect.replicateEffect(Effect.ignore(at("hub").Report({ ms: 3500, name: "" })), 30))
+      yield* Effect.sleep(afterMs - 1000)
+      expect(yield* longestOf(1, 1, () => at("new").Report({ ms: 300, name: "" }))).toBeLessThan(2 * 3500 + 1500)
+    }).pipe(onCluster),
+)
+
 it.effect.each([2000, 2500])(
   "two readers get all their answers to reads of %i ms, and none runs twice",
   (ms) =>

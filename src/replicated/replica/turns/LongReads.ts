@@ -232,8 +232,8 @@ export class LongReads {
   /** After a hold all nodes ask at once, and the leader would always win. So the latest readers let the others ask first. */
   private askInTurn(runnable: Runnable): void {
     const { readers } = this
-    const rank = readers.indexOf(runnable.actor)
-    if (rank < 1 || this.hasGivenWay) return this.ask(runnable)
+    const rank = readers.indexOf(runnable.actor) + 1
+    if (rank === 0 || this.hasGivenWay) return this.ask(runnable)
     this.hasGivenWay = true
     this.become("pausing", pauseMs * rank / readers.length)
   }

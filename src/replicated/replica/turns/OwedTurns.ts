@@ -13,6 +13,7 @@ import type { SlowLanes } from "./SlowLanes.ts"
 import { briefMs, deposingMs, heldMs, settlingMsAfter } from "./times.ts"
 
 interface Ended {
+  readonly actor: string
   readonly ms: number
   readonly endMs: number
 }
@@ -73,7 +74,9 @@ export class OwedTurns {
     const { deferred, lanes } = this
     const ms = lanes.likelyMsOf(runnable)
     for (const { served } of this.runs) served.add(lanes.groupOf(runnable))
-    if (ms >= briefMs) this.ofKinds.set(kindOf(runnable, ms), { ms: briefMs, endMs: this.nowMs() })
+    if (ms >= briefMs) {
+      this.ofKinds.set(kindOf(runnable, ms), { actor: runnable.actor, ms: briefMs, endMs: this.nowMs() })
+    }
     if (deferred.delete(runnable.actor) && !deferred.values().some((other) => isMuchShorter(ms, other))) {
       deferred.clear()
     }
@@ -82,15 +85,19 @@ export class OwedTurns {
   /** Notes a slow run at any node. A first try that was stopped does not count as long. */
   noteRun(run: Named, ms: number, hasEnded: boolean): void {
     if (ms < (hasEnded ? briefMs : deposingMs)) return
-    const ended = { ms, endMs: this.nowMs() }
+    const ended = { actor: run.actor, ms, endMs: this.nowMs() }
     this.ofKinds.set(kindOf(run, ms), ended)
     this.runs = [...this.runs.filter((earlier) => isMuchShorter(ms, earlier.ms)), { ...ended, served: new Set() }]
   }
 
-  /** Kinds of long runs take turns. One goes before another that has run since, once it has rested for as long as it ran. */
+  /**
+   * Kinds of long runs take turns. One goes before another that has run since, once it has rested for as long as it ran. Within a
+   * kind, any actor goes before the one that has run last.
+   */
   private hasWaitedLonger(runnable: Runnable, than: Runnable): boolean {
     const [own, other] = [runnable, than].map((run) => this.ofKinds.get(kindOf(run, this.lanes.likelyMsOf(run))))
     if (own === undefined || other === undefined) return other !== undefined
+    if (own === other) return than.actor === own.actor && runnable.actor !== own.actor
     return own.endMs < other.endMs && own.endMs + own.ms <= this.nowMs()
   }
 
