@@ -6,6 +6,7 @@
  */
 import { Array as Arr, Effect, Option } from "effect"
 import type { Partition } from "../../model/Partition.ts"
+import { vetted } from "../../replicated/client/ClusterGuard.ts"
 import { make } from "../../replicated/client/make.ts"
 import type { Transport } from "../../replicated/client/Transport.ts"
 import { reportOf } from "../client/report.ts"
@@ -14,18 +15,11 @@ import type { Node } from "./duty.ts"
 /** Connects only to a cluster that was restored from this partition, or from one of its ancestors. */
 const toHeirOf = ({ ancestors = [], id }: Partition, { address, connect }: Transport): Transport => {
   const heirOf = [id, ...ancestors]
-  return {
-    address,
-    connect: (listener) =>
-      connect({
-        ...listener,
-        heirOf,
-        opened: (node, send, cluster) =>
-          cluster?.id !== id && cluster?.ancestors.some((ancestor) => heirOf.includes(ancestor)) === true
-            ? listener.opened(node, send, cluster)
-            : listener.lost("it is no restored cluster"),
-      }, id),
-  }
+  const toAny: Transport = { address, connect: (listener) => connect({ ...listener, heirOf }, id) }
+  return vetted(toAny, (cluster, verdict) => {
+    const isHeir = cluster !== undefined && cluster.id !== id && cluster.ancestors.some((one) => heirOf.includes(one))
+    verdict(isHeir ? undefined : "it is no restored cluster")
+  })
 }
 
 /** Whether a restored cluster answers at a partition's addresses, and serves in a deployment that lacks this node's cluster. */
