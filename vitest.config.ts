@@ -94,6 +94,7 @@ export default defineConfig(({ mode }) => ({
     execArgv: largeYoungHeap,
     // One more than there are cores, since tests of real processes spend much of their time waiting.
     maxWorkers: availableParallelism() + 1,
+    setupFiles: ["./test/support/idle.ts"],
     sequence: { sequencer: LongestFirst },
     // Deno runs TypeScript by itself. Through Vite's module runner every import is a property access, which made the
     // explorer's tests take twice as long.
