@@ -10,7 +10,7 @@ import type { Runnable } from "../../machine/run/Runnable.ts"
 import type { Named } from "./Costs.ts"
 import { sizeOf } from "./FairQueue.ts"
 import type { SlowLanes } from "./SlowLanes.ts"
-import { briefMs, deposingMs, heldMs, settlingMsAfter } from "./times.ts"
+import { briefMs, deposingMs, heldMs, isMuchShorter, settlingMsAfter } from "./times.ts"
 
 interface Ended {
   readonly actor: string
@@ -22,8 +22,6 @@ interface Ended {
 interface LongRun extends Ended {
   readonly served: Set<string>
 }
-
-const isMuchShorter = (ms: number, thanMs: number): boolean => 2 * ms <= thanMs
 
 /** Runs of one procedure and size. Its requests reach a new leader before its due rows do, so those count apart. */
 const kindOf = ({ isDue, procedure }: Named, ms: number): string =>

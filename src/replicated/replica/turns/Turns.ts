@@ -20,7 +20,7 @@ import { Costs, type Named, slowMs } from "./Costs.ts"
 import { Crashes, type CrashNotes } from "./Crashes.ts"
 import { FairQueue, type Lane } from "./FairQueue.ts"
 import { FutileRuns } from "./FutileRuns.ts"
-import { briefMs, deposingMs, settlingMsAfter } from "./times.ts"
+import { briefMs, deposingMs, isMuchShorter, settlingMsAfter } from "./times.ts"
 import { Overruns } from "./Overruns.ts"
 import { OwedTurns } from "./OwedTurns.ts"
 import { RowHooks } from "./RowHooks.ts"
@@ -428,7 +428,8 @@ export class Turns {
       const waitMs = this.mustDefer(runnable) ? 0 : this.beginMs(runnable) - this.nowMs()
       if (waitMs < epsilonMs) {
         const chosen = this.laneInPlaceOf(lane)
-        const isPassed = 2 * this.turnMsOf(chosen.first.item.runnable) <= this.turnMsOf(runnable) && chosen !== lane
+        const isPassed = chosen !== lane &&
+          isMuchShorter(this.turnMsOf(chosen.first.item.runnable), this.turnMsOf(runnable))
         this.offerTo(chosen, -Infinity)
         this.hasWaited ||= isPassed
         continue
