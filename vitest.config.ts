@@ -50,13 +50,13 @@ const quick = [
 /** The system tests that only compute. */
 const virtual = (): Array<string> => globSync(system).filter((file) => !usesRealWorld(file))
 
-/** The files of each mode. The gate runs the system tests in two halves, side by side. */
+/** The files of each mode. The gate runs the system tests in two halves side by side, so neither needs a spare worker. */
 const filesOf = (mode: string): TestUserConfig => {
   switch (mode) {
     case "system":
       return { include: [system], isolate: false }
     case "system-real":
-      return { include: [system], exclude: virtual(), isolate: false }
+      return { include: [system], exclude: virtual(), isolate: false, maxWorkers: availableParallelism() }
     case "system-virtual":
       return { include: virtual(), isolate: false, maxWorkers: availableParallelism() }
     case "kubernetes":
