@@ -47,7 +47,7 @@ export interface Options<Payload, Success, Error, E> {
   /** The errors that are an answer, such as a declined card. They are not retried. Default: none. */
   readonly error?: Schema.Codec<Error, unknown>
   /** When to try again after any other error, as with `Effect.retry`. Default: ten times, after 1, 2, 4, … seconds. */
-  readonly retry?: Schedule.Schedule<unknown, NoInfer<E> | Cause.TimeoutError, Cron.CronParseError>
+  readonly retry?: Schedule.Schedule<unknown, E | Cause.TimeoutError, Cron.CronParseError>
   /** An attempt that takes longer is interrupted, and fails. Default: one minute. */
   readonly timeout?: Duration.Input
   /** The most attempts that run at once, in each partition. Default: 16. */

@@ -48,6 +48,24 @@ inCluster("a dead endpoint holds up only its own key, and each job returns its r
   expect([dead, ordered.attempts].map((some) => new Set(some.map(({ id }) => id)).size)).toEqual([1, 4])
 }, reporting(ordered.job))
 
+class Status extends Schema.TaggedError<Status>()("Status", { code: Schema.Int }) {}
+
+// This compiles only if the type of the error can come from the Schedule too.
+const Download = Job.make("Download", {
+  payload: Schema.Array(Schema.Int),
+  retry: Schedule.forever.pipe(
+    Schedule.setInputType<Status | Cause.TimeoutError>(),
+    Schedule.while(({ input }) => input._tag === "Status" && input.code === 503),
+  ),
+  run: (codes, { attempt }) => Effect.fail(new Status({ code: codes[attempt - 1]! })),
+})
+
+inCluster("a Schedule with the type of the job's error decides by that error", function* () {
+  yield* run(() => Download.enqueue([503, 503, 404, 503]))
+  yield* Effect.sleep("2 seconds")
+  expect(yield* entries).toMatchObject([{ kind: "failed", progress: { attempts: 3 } }])
+}, { services: [room([Download]), inbox()] })
+
 const slow = hook({ concurrency: 3, work: Effect.sleep("10 seconds") })
 inCluster("jobs keep their limit, run again after a crash, and each result arrives once", function* () {
   const { crash, nodes, restart } = yield* TestCluster
