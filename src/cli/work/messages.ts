@@ -108,6 +108,8 @@ const kindOf = (entry: Entry): string => kinds[variantOf(entry)._tag]
 
 const stateOf = ({ fault, kind }: Entry): string => kind === "failed" ? kind : fault === undefined ? "waiting" : "stuck"
 
+const isRunning = ({ progress }: Entry): boolean => leaseOf(progress) !== undefined
+
 const describe = (found: Found) => {
   const { entry, entry: { actor, dateMs, fault, kind, lane, procedure, progress, service }, type } = found
   const [json, isJob] = [JSON.parse(entry.payload), kindOf(entry) === "job"]
@@ -115,6 +117,7 @@ const describe = (found: Found) => {
     id: idOf(found),
     kind: kindOf(entry),
     state: stateOf(entry),
+    running: isRunning(entry),
     sender: { type, key: JSON.parse(actor) },
     receiver: isJob ? null : { type: service, key: json.key },
     procedure,
@@ -128,8 +131,8 @@ const describe = (found: Found) => {
 
 const head = ["id", "kind", "state", "sender", "receiver", "procedure", "attempts", "error"]
 
-/** In JSON, all healthy entries have the state "waiting", and programs count on that. People also see which jobs run. */
-const stateInWords = (entry: Entry): string => leaseOf(entry.progress) === undefined ? stateOf(entry) : "running"
+/** In JSON, all healthy entries have the state "waiting", and programs count on that. So they get the field `running` instead. */
+const stateInWords = (entry: Entry): string => isRunning(entry) ? "running" : stateOf(entry)
 
 const cellsOf = (found: Found) => {
   const { attempts, error, id, kind, procedure, receiver, sender } = describe(found)
@@ -191,6 +194,7 @@ export const show = Effect.fnUntraced(function* (type: string | undefined, id: s
   const { provided: caller = null } = found.entry
   const shown = describe(found)
   const { attempts, payload, receiver, sender } = shown
+  const { running: _, ...forPeople } = shown
   const texts = {
     sender: nameOfActor(sender),
     receiver: nameOfActor(receiver),
@@ -199,7 +203,7 @@ export const show = Effect.fnUntraced(function* (type: string | undefined, id: s
   }
   yield* print(
     { ...shown, ...caller !== null && { caller: JSON.parse(caller) } },
-    fieldsOf({ ...shown, ...texts, state: stateInWords(found.entry), attempts: `${attempts}` }),
+    fieldsOf({ ...forPeople, ...texts, state: stateInWords(found.entry), attempts: `${attempts}` }),
   )
 })
 
@@ -215,7 +219,7 @@ const countStillAside = (keeper: Keeper, ids: ReadonlySet<string>): Effect.Effec
 /** Tries an entry again at once. */
 export const retry = Effect.fnUntraced(function* (only: string | undefined, id: string) {
   const { entry, ...keeper } = yield* find(only, id)
-  if (leaseOf(entry.progress) !== undefined) {
+  if (isRunning(entry)) {
     return yield* failure('the job is running, so it needs no retry; "synod queues cancel" would stop it')
   }
   if (yield* (yield* clientOf(keeper))._retry({ entry: keyOf(entry) })) {

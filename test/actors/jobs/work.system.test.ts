@@ -139,6 +139,8 @@ it("a node without workers says so, and synod work takes its jobs, and gives the
   const metrics = await (await fetch(`http://${address}/metrics`)).text()
   expect(metrics).toMatch(/^synod_queue_jobs\{(?=.*queue="job\/Task")(?=.*state="running").*\} 1$/m)
   expect((await output(program, ["messages", "list", "--all", "--nodes", address])).out).toMatch(/job +\| running/)
+  expect((await output(program, ["messages", "list", "--all", "--json", "--nodes", address])).out)
+    .toMatch(/"state": ?"waiting",\s*"running": ?true/)
   const { id } = JSON.parse((await output(program, ["messages", "list", "--all", "--json", "--nodes", address])).out)
   expect((await output(program, ["messages", "retry", id, "--nodes", address])).err).toContain("needs no retry")
   await first.stop("SIGTERM")
