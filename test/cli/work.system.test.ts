@@ -35,6 +35,28 @@ const said = (command: StoreCall<void>, isJson = false) =>
     Effect.provide([Stdio.layerTest({}), TestConsole.layer], { local: true }),
   )
 
+/** Jobs "a", "b" and "c", as lists with one per page show them while they change places. Further lists are like the last. */
+const moving = (...lists: ReadonlyArray<string>): typeof jobs => {
+  let begun = 0
+  return {
+    ...jobs,
+    count: () => Effect.succeed({ items: [{ name: "mail", state: "ready", count: 3, ageMs: 0 }], next: null }),
+    list: ({ after }) =>
+      Effect.sync(() => {
+        if (after === undefined) begun++
+        const [ids, at] = [lists[Math.min(begun, lists.length) - 1]!, Number(after?.[0] ?? 0)]
+        const item = { name: "mail", id: ids[at]!, value: ids[at], cells: [] }
+        return { items: [item], next: at + 1 < ids.length ? [at + 1, at + 1] as const : null }
+      }),
+  }
+}
+
+inCluster("a list of several pages shows each job once, although jobs change their state meanwhile", function* () {
+  expect(yield* said(Work.printList(ofJobs, moving("aba", "bb", "cb"), {}, 9), true)).toEqual(['"a"', '"b"', '"c"'])
+  expect(yield* said(Work.printList(ofJobs, moving("aba"), {}, 9), true))
+    .toEqual(['"a"', '"b"', "This list may lack 1 job, because states have changed meanwhile. Try again."])
+})
+
 /** The virtual date starts at 0, which a job has if its age is unknown. */
 const later = Effect.sleep("1 second")
 

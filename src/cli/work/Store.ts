@@ -50,6 +50,9 @@ export interface Tally<State> {
 
 /** A piece of work in a list: for programs, and as the cells of a table. */
 export interface Listed {
+  /** That of its workflow or queue. */
+  readonly name: string
+  readonly id: string
   readonly value: unknown
   readonly cells: ReadonlyArray<string>
 }
@@ -91,6 +94,9 @@ const talliesOf = Effect.fnUntraced(
   },
 )
 
+const totalOf = (tallies: ReadonlyArray<Tally<string>>): number =>
+  Arr.reduce(tallies, 0, (sum, { count }) => sum + count)
+
 const valuesOf = <State extends string>({ group }: Kind<State>, tallies: ReadonlyArray<Tally<State>>) =>
   tallies.map(({ name, ...rest }) => ({ [group]: name, ...rest }))
 
@@ -120,17 +126,46 @@ const suggestName = Effect.fnUntraced(function* <State extends string>(store: St
   if (meant !== undefined) yield* printError(`Did you mean ${JSON.stringify(meant.name)}?`)
 })
 
+/** Goes through the pages once, and adds their work to what was found before. */
+const readPages = Effect.fnUntraced(
+  function* <State extends string>(
+    { list }: Store<State>,
+    filter: Filter<State>,
+    limit: number,
+    found: Map<string, Listed>,
+  ) {
+    let after: Cursor | null | undefined
+    let pages = 0
+    for (; after !== null && found.size < limit; pages++) {
+      const page = yield* list({ ...filter, limit: Math.min(limit - found.size, pageSize), ...after && { after } })
+      for (const item of page.items) found.set(JSON.stringify([item.name, item.id]), item)
+      after = page.next
+    }
+    return { pages, hasMore: after !== null }
+  },
+)
+
+/** How often a list goes through its pages again. */
+const maxRepeats = 5
+
+/** Pages go by state and age, so work that changes its state may come twice, or not at all. The count shows whether some is missing. */
+const listOf = Effect.fnUntraced(
+  function* <State extends string>(store: Store<State>, filter: Filter<State>, limit: number) {
+    const found = new Map<string, Listed>()
+    const { hasMore, pages } = yield* readPages(store, filter, limit, found)
+    const total = hasMore || pages === 1 ? 0 : totalOf(yield* talliesOf(store, filter))
+    const wanted = Math.min(total, limit)
+    for (let repeats = 0; repeats < maxRepeats && found.size < wanted; repeats++) {
+      yield* readPages(store, filter, limit, found)
+    }
+    return { items: [...found.values()], hasMore: hasMore || total > limit, missing: Math.max(0, wanted - found.size) }
+  },
+)
+
 /** Prints up to `limit` pieces of work, and says on standard error if there are more. */
 export const printList = Effect.fnUntraced(
   function* <State extends string>({ piece }: Kind<State>, store: Store<State>, filter: Filter<State>, limit: number) {
-    const items: Array<Listed> = []
-    let after: Cursor | null | undefined
-    while (after !== null && items.length < limit) {
-      const size = Math.min(limit - items.length, pageSize)
-      const page = yield* store.list({ ...filter, limit: size, ...after && { after } })
-      items.push(...page.items)
-      after = page.next
-    }
+    const { hasMore, items, missing } = yield* listOf(store, filter, limit)
     const rows = items.map(({ cells }) => cells)
     const head = store.head.filter((_, column) => rows.some(({ length }) => length > column))
     yield* printAll(
@@ -138,7 +173,12 @@ export const printList = Effect.fnUntraced(
       items.length === 0 ? `there are no such ${piece}s` : tableOf([head, ...rows]),
     )
     if (items.length === 0 && filter.name !== undefined) yield* suggestName(store, filter.name)
-    if (after !== null) yield* printError(`There are more ${piece}s than these ${limit}. Raise --limit to see them.`)
+    if (hasMore) yield* printError(`There are more ${piece}s than these ${limit}. Raise --limit to see them.`)
+    if (missing > 0) {
+      yield* printError(
+        `This list may lack ${counted(missing, piece)}, because states have changed meanwhile. Try again.`,
+      )
+    }
   },
 )
 
@@ -150,7 +190,7 @@ export const purgeAll = Effect.fnUntraced(function* <State extends string>(
   isAgreed: boolean,
 ) {
   const tallies = yield* talliesOf(store, filter)
-  const total = Arr.reduce(tallies, 0, (sum, { count }) => sum + count)
+  const total = totalOf(tallies)
   if (total === 0) return yield* print({ purged: 0 }, `there are no such ${kind.piece}s, so nothing was deleted`)
   yield* printAll(
     valuesOf(kind, tallies),

@@ -39,7 +39,7 @@ export const store: Store<JobState> = {
   }),
   list: Effect.fnUntraced(function* (filter) {
     const { jobs, next } = yield* All.list(withQueue(filter))
-    return { items: jobs.map((value) => ({ value, cells: cellsOf(value) })), next }
+    return { items: jobs.map((value) => ({ name: value.queue, id: value.id, value, cells: cellsOf(value) })), next }
   }),
   show: Effect.fnUntraced(function* (queue, id) {
     const { json, ...job } = yield* All.show({ queue, id })

@@ -75,7 +75,10 @@ export const store: Store<Status> = {
   }),
   list: Effect.fnUntraced(function* (filter) {
     const { executions, next } = yield* (yield* Workflows.client).List(withWorkflow(filter))
-    return { items: executions.map((value) => ({ value, cells: cellsOf(value) })), next }
+    return {
+      items: executions.map((value) => ({ name: value.workflow, id: value.id, value, cells: cellsOf(value) })),
+      next,
+    }
   }),
   show,
   retry: Effect.fnUntraced(function* (workflow, id) {
