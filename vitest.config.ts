@@ -94,7 +94,8 @@ export default defineConfig(({ mode }) => ({
     execArgv: largeYoungHeap,
     // One more than there are cores, since tests of real processes spend much of their time waiting.
     maxWorkers: availableParallelism() + 1,
-    setupFiles: ["./test/support/idle.ts"],
+    // It is loaded anew for each file, which would add a fourteenth to the time of the quick tests.
+    setupFiles: isSystem(mode) ? ["./test/support/idle.ts"] : [],
     sequence: { sequencer: LongestFirst },
     // Deno runs TypeScript by itself. Through Vite's module runner every import is a property access, which made the
     // explorer's tests take twice as long.
