@@ -50,7 +50,7 @@ export interface Tally<State> {
 
 /** A piece of work in a list: for programs, and as the cells of a table. */
 export interface Listed {
-  /** That of its workflow or queue. */
+  /** The name of its workflow or queue. */
   readonly name: string
   readonly id: string
   readonly value: unknown
