@@ -126,7 +126,7 @@ const suggestName = Effect.fnUntraced(function* <State extends string>(store: St
   if (meant !== undefined) yield* printError(`Did you mean ${JSON.stringify(meant.name)}?`)
 })
 
-/** Goes through the pages once, and adds their work to what was found before. */
+/** Reads the pages once, and adds their items to `found`. */
 const readPages = Effect.fnUntraced(
   function* <State extends string>(
     { list }: Store<State>,
@@ -145,10 +145,10 @@ const readPages = Effect.fnUntraced(
   },
 )
 
-/** How often a list goes through its pages again. */
+/** The most times that a list reads its pages again. */
 const maxRepeats = 5
 
-/** Pages go by state and age, so work that changes its state may come twice, or not at all. The count shows whether some is missing. */
+/** Pages are sorted by state and age, so an item that changes its state may come twice, or not at all. A count shows if any are missing. */
 const listOf = Effect.fnUntraced(
   function* <State extends string>(store: Store<State>, filter: Filter<State>, limit: number) {
     const found = new Map<string, Listed>()

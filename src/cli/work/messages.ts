@@ -131,7 +131,7 @@ const describe = (found: Found) => {
 
 const head = ["id", "kind", "state", "sender", "receiver", "procedure", "attempts", "error"]
 
-/** In JSON, all healthy entries have the state "waiting", and programs count on that. So they get the field `running` instead. */
+/** In JSON, all healthy entries have the state "waiting", and programs count on that. The field `running` tells them which jobs run. */
 const stateInWords = (entry: Entry): string => isRunning(entry) ? "running" : stateOf(entry)
 
 const cellsOf = (found: Found) => {

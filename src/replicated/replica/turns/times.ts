@@ -13,7 +13,7 @@ export const heldMs = 0.8 * briefMs
 /** A run of an election timeout may change the leader. */
 export const deposingMs = 2 * briefMs
 
-/** Whether a run may pass another because of their times. */
+/** Whether a run takes at most half as long as another. */
 export const isMuchShorter = (ms: number, thanMs: number): boolean => 2 * ms <= thanMs
 
 /** The time that clients need to find the next leader. */
