@@ -17,34 +17,33 @@ const freshMs = 15
 const maxWaitMs = 30
 
 const waiting: Array<() => void> = []
-let hasInput = false
+let waitsSinceMs = -Infinity
 let readMs = -Infinity
 
 /** Call it when a socket has brought something. */
-export const noteInput = (): void => void (hasInput = true)
+export const noteInput = (): void => void (readMs = performance.now())
 
-const passTurns = (left: number, untilMs: number): void => {
+const passTurns = (left: number): void => {
   const { setImmediate } = builtin("node:timers")
-  if (left > 0 && !hasInput && performance.now() < untilMs) return void setImmediate(passTurns, left - 1, untilMs)
-  hasInput = false
-  readMs = performance.now()
-  for (const task of waiting.splice(0)) setImmediate(task)
+  const nowMs = performance.now()
+  if (left > 0 && readMs < waitsSinceMs && nowMs < waitsSinceMs + maxWaitMs) {
+    return void setImmediate(passTurns, left - 1)
+  }
+  readMs = nowMs
+  // If the first task is long, the others need another read.
+  waiting.splice(0).forEach((task, at) => setImmediate(at === 0 ? task : () => afterInput(task)))
 }
 
-const sinceReadMs = (): number => {
-  const nowMs = performance.now()
-  if (hasInput) readMs = nowMs
-  hasInput = false
-  return "Deno" in globalThis ? nowMs - readMs : 0
-}
+const sinceReadMs = (): number => "Deno" in globalThis ? performance.now() - readMs : 0
 
 /** Whether short work should wait too. Callers in this process need no socket, and can fill every turn with it. */
-export const isInputOverdue = (): boolean => waiting.length > 0 ? !hasInput : sinceReadMs() >= 2 * freshMs
+export const isInputOverdue = (): boolean => waiting.length > 0 ? readMs < waitsSinceMs : sinceReadMs() >= 2 * freshMs
 
 /** Runs a task now if the sockets were read lately, and otherwise once they are. */
 export const afterInput = (task: () => void): void => {
   if (waiting.length > 0) return void waiting.push(task)
   if (sinceReadMs() < freshMs) return task()
   waiting.push(task)
-  passTurns(turnsPerRead, performance.now() + maxWaitMs)
+  waitsSinceMs = performance.now()
+  passTurns(turnsPerRead)
 }
