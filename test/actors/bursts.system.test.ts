@@ -1,6 +1,6 @@
 /** Later work passes a crowd of timers, and a burst that a new leader has yet to go through. */
 import { expect } from "@effect/vitest"
-import { Effect, Schema } from "effect"
+import { Duration, Effect, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { onTestFinished } from "vitest"
 import { Actor, Job, ReadOnly } from "@synod/synod"
@@ -17,6 +17,7 @@ const Member = Actor.make("Member", {
     Rpc.make("Wake", { payload: { after: Schema.Int } }),
     Rpc.make("Enqueue"),
     Rpc.make("Relay"),
+    Rpc.make("WorkAndSend", { payload: Schema.Int }),
     Rpc.make("Work", { payload: Schema.Int }),
     Rpc.make("Done", { success: Schema.Int }).annotate(ReadOnly, true),
   ),
@@ -42,6 +43,7 @@ const member = Actor.implement(Member, {
     Wake: ({ after }, self) => self.timer("work", { after }).Work(10),
     Enqueue: () => Fetch.enqueue(10),
     Relay: (_, self) => Member.send(self.key).Work(0),
+    WorkAndSend: (ms, self) => Effect.andThen(work(ms, self), Member.send("next").Work(ms)),
     Work: work,
     Done: (_, self) => self.state,
   },
@@ -73,3 +75,12 @@ inCluster("a new leader runs a later message before it has gone through an old b
   yield* at("ann").Relay()
   expect(yield* Effect.delay(at("ann").Done(), 500)).toBe(1)
 }, { services: [member] })
+
+inCluster("a call that has waited for a slow call does not wait for its slow message too", function* () {
+  const at = yield* Member.client
+  yield* at("ann").Work(0)
+  yield* Effect.forkChild(at("bad").WorkAndSend(150))
+  const [waited] = yield* Effect.delay(Effect.timed(at("ann").Work(0)), 50)
+  expect(Duration.toMillis(waited)).toBeLessThan(150)
+  expect(yield* Effect.delay(at("next").Done(), 500)).toBe(1)
+}, { services: [member], timeLimits: true })

@@ -182,11 +182,11 @@ export class TimeLimits {
     return plan._tag !== "Quick" && plan.runnable === runnable
   }
 
-  /** After a slow run out of turn, the node must read its sockets before it risks another. */
+  /** After a slow run out of turn, the node must answer those who have waited before it risks another. Any due row may be one. */
   private restAfter(slow: Timed, plan: Plan): void {
     if (this.isPlanned(slow, plan) || !slow.canWait) return
     if (slow.run.reason._tag === "Call") this.with.turns.rest("calls")
-    else this.with.turns.giveWay("due")
+    this.with.turns.giveWay("due")
   }
 
   /** `undefined` unless the run that was under way has delayed its stop beyond its time. */
