@@ -289,6 +289,10 @@ export function* messagesIn({ letters }: Channels): Generator<Outbox.Entry> {
   }
 }
 
+/** How many messages `messagesIn` leaves out. Only their receivers have their first pieces. */
+export const countHalfSent = ({ letters }: Channels): number =>
+  Iterable.countBy(waitingIn(Iterable.filter(letters, isOutgoing)), ({ _tag }) => _tag === "Rest")
+
 const sentOn = ({ letters }: Channels, { holds: _holds, ...counter }: Receipt): Sent => {
   const range = { prefix: keyOf(counter) }
   const dropped = counter.number - Table.count(letters, range)

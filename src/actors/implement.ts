@@ -195,6 +195,7 @@ export const implement = (actor: Usable, definition: Definition): ReplicatedServ
     gauges: gaugesOf(name),
     *preflight(state: State, schemas: ProvidedByKey) {
       yield* Unreadable.describeAll(receivers, schemas, state.system)
+      yield* Unreadable.describeHalfSent(state.system)
       yield* Unreadable.describeSteps(receivers, state.system)
       yield* Unreadable.describeCallerless(schemas, state.system)
       yield* Unreadable.describeLacking(schemas, state.system)

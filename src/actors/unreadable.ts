@@ -13,7 +13,7 @@ import * as Exact from "../replicated/machine/service/Exact.ts"
 import type { ProvidedByKey } from "../replicated/machine/service/Service.ts"
 import type { JsonCodec } from "../runtime/SchemaCodec.ts"
 import { resultProcedureOf } from "./admin.ts"
-import { type Channels, messagesIn } from "./Channels.ts"
+import { type Channels, countHalfSent, messagesIn } from "./Channels.ts"
 import { type Entry, isJob, variantOf } from "./Outbox.ts"
 import type { Reading, Waiting } from "./PayloadMigrations.ts"
 import * as StoredCallers from "./StoredCallers.ts"
@@ -126,6 +126,16 @@ export function* describeAll(receivers: Receivers, schemas: ProvidedByKey, syste
     group.count++
   }
   yield* found.values().map(({ count, noun, to, why }) => `${counted(count, `waiting ${noun}`)} ${to}: ${why}`)
+}
+
+/** A note on the messages that `describeAll` cannot judge, because no partition holds all of their pieces. */
+export const describeHalfSent = (system: Channels): ReadonlyArray<string> => {
+  const count = countHalfSent(system)
+  const [are, theyHave] = count === 1 ? ["is", "it has"] : ["are", "they have"]
+  return count === 0 ? [] : [
+    `note: preflight could not read ${counted(count, "long message")} that ${are} half sent to another partition. ` +
+    `Run preflight again once ${theyHave} arrived, or on a later backup`,
+  ]
 }
 
 /** A note for each step and each procedure or job whose waiting payloads it will convert. */

@@ -2,13 +2,14 @@
 import { expect, it } from "@effect/vitest"
 import { Context, Effect, Layer, Option, Schema } from "effect"
 import { Rpc, RpcGroup, RpcMiddleware } from "effect/rpc"
-import { Actor, Job, ReadOnly, type ReplicatedService } from "@synod/synod"
+import { Actor, Job, ReadOnly, type ReplicatedService, Table } from "@synod/synod"
 import { TestCluster } from "@synod/synod/testing"
 import * as Admin from "../../src/actors/admin.ts"
 import * as Channels from "../../src/actors/Channels.ts"
 import * as Outbox from "../../src/actors/Outbox.ts"
 import * as StoredCallers from "../../src/actors/StoredCallers.ts"
 import type { State } from "../../src/actors/Type.ts"
+import { knobs } from "../../src/internal/knobs.ts"
 import { withBorrowed } from "../../src/replicated/machine/callers/borrowed.ts"
 import { compile } from "../../src/replicated/machine/service/Procedure.ts"
 import { defectOf, hall, Inbox, inbox, inCluster, Room, room, script, textsOf } from "./fixture.ts"
@@ -225,6 +226,62 @@ it("preflight reads the callers of waiting messages, also of those on their way 
   system.outbox = Outbox.append(system.outbox, anonymous, 0)
   expect(check({ Caller: Named })).toContain("it has no caller, but its procedure now has middleware")
   expect(check({ User: Named })).toContain('this version provides "User" instead')
+})
+
+const channel = { source: 1, target: 2 }
+
+/** A `Log.Note` that is due. */
+const noteOf = (payload: Schema.Json): Outbox.Entry => ({
+  actor: "null",
+  kind: "message",
+  lane: "Log/null",
+  number: 0,
+  hops: 0,
+  dueMs: 0,
+  dateMs: null,
+  service: "Log",
+  procedure: "Note",
+  provided: '{"Caller":{"name":"ann"}}',
+  payload: JSON.stringify({ key: null, payload }),
+})
+
+const emptyLog = log(Named).initial as unknown as State
+
+/** Channels in which notes with these payloads wait. */
+const posted = (...payloads: ReadonlyArray<Schema.Json>) =>
+  payloads.reduce<Channels.Channels>(
+    (channels, payload) =>
+      Channels.post(channels, channel, noteOf(payload), { nowMs: 0, dateMs: 0, isReplayed: false }),
+    emptyLog.system,
+  )
+
+/** What preflight says about these parts of a log's state. */
+const preflightOf = (parts: Partial<Channels.Channels>, caller: Schema.Codec<User, unknown> = Named) => {
+  const state = { ...emptyLog, system: { ...emptyLog.system, ...parts } }
+  return [...compile(log(caller)).preflight!(state, new Map([["Caller", caller]]))].filter((text) => text !== "")
+}
+
+it("preflight fails a version that cannot read the payload or the caller of a timer", () => {
+  const withTimer = (payload: Schema.Json) => ({
+    outbox: Table.set(emptyLog.system.outbox, { ...noteOf(payload), kind: "timer", dueMs: null, dateMs: 5000 }),
+  })
+  expect(preflightOf(withTimer("fine"))).toEqual([])
+  expect(preflightOf(withTimer(7)))
+    .toEqual([expect.stringMatching(/^1 waiting timer for Log.Note would be stuck: its payload does not match/)])
+  expect(preflightOf(withTimer("fine"), WithRole))
+    .toEqual([expect.stringMatching(/^1 waiting timer for Log.Note may be stuck: its stored caller/)])
+})
+
+it("preflight fails a version that cannot read the payload of a message on its way to another partition", () => {
+  expect(preflightOf(posted("fine", 7, ["x".repeat(knobs.maxLetterLength)])))
+    .toEqual([expect.stringMatching(/^2 waiting messages for Log.Note would be stuck: its payload does not match/)])
+})
+
+it("preflight notes a half-sent message that it cannot read, until that has arrived", () => {
+  const sender = posted("x".repeat(2 * knobs.maxLetterLength), "short")
+  const afterLetters = (number: number) => preflightOf(Channels.drop(sender, [{ ...channel, number }]))
+  const note = expect.stringMatching(/^note: preflight could not read 1 long message .* again once it has arrived/)
+  expect([0, 1, 2, 3].map(afterLetters)).toEqual([[], [note], [note], []])
 })
 
 const Front = Actor.make("Front", { rpcs: RpcGroup.make(Rpc.make("Start")) })
