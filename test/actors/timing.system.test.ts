@@ -59,6 +59,30 @@ inCluster("a message that overruns is listed, and gets its whole limit again onl
   expect(yield* Effect.delay(textsOf("ann"), "5 seconds")).toEqual(["slow"])
 }, timed)
 
+inCluster("an operator who discards a message that overruns lets the next one arrive", function* () {
+  slowMs = Infinity
+  yield* run(() => Effect.forEach(["slow", "next"], (text) => Inbox.send("ann").Put({ text }), { discard: true }))
+  const [stuck] = yield* Effect.delay(entries, "10 seconds")
+  expect(stuck?.fault?.error).toContain("it was stopped after 5s")
+  expect(yield* textsOf("ann")).toEqual([])
+  yield* (yield* admin)._discard({ entry: keyOf(stuck!) })
+  expect(yield* Effect.delay(textsOf("ann"), "1 second")).toEqual(["next"])
+  expect(yield* entries).toEqual([])
+}, timed)
+
+inCluster("a timer that overruns is listed, and gets its whole limit again only from an operator", function* () {
+  let runMs = Infinity
+  const ring = script(() => Effect.andThen(Effect.sync(() => busyFor(runMs)), Inbox.send("ann").Put({ text: "rung" })))
+  yield* run((room) => room.timer("bell", { after: 100 }).Run(ring))
+  yield* Effect.sleep("10 seconds")
+  runMs = 1000
+  const [stuck] = yield* Effect.delay(entries, "10 seconds")
+  expect(stuck).toMatchObject({ kind: "timer", fault: { error: expect.stringContaining("it was stopped after 5s") } })
+  yield* (yield* admin)._retry({ entry: keyOf(stuck!) })
+  expect(yield* Effect.delay(textsOf("ann"), "3 seconds")).toEqual(["rung"])
+  expect(yield* entries).toEqual([])
+}, timed)
+
 inCluster("an operator's list of long messages comes in short pages", function* () {
   const later = Inbox.send("ann", { after: "1 hour" })
   yield* run(() => Effect.replicateEffect(later.Put({ text: "x".repeat(400_000) }), 3, { discard: true }))
