@@ -1,6 +1,6 @@
 /** How actors, types of actor, processes and partitions share the room of a job. */
 import { expect } from "@effect/vitest"
-import { Array as Arr, Effect, Result, Schema, Stream } from "effect"
+import { Array as Arr, Clock, Effect, Result, Schedule, Schema, Stream } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { Actor, ReplicatedClient, Transaction } from "@synod/synod"
 import { busyFor, TestCluster } from "@synod/synod/testing"
@@ -105,6 +105,21 @@ for (const place of ["nodes", "a process"]) {
     expect(yield* textsOf("ann")).toEqual(["a: done", "b: done"])
   }, { services: program })
 }
+
+const attemptsMs: Array<number> = []
+const hopeless = probe(
+  () => Effect.flatMap(Clock.currentTimeMillis, (nowMs) => Effect.fail(`down ${attemptsMs.push(nowMs)} times`)),
+  { retry: Schedule.upTo(Schedule.spaced("10 seconds"), { times: 2 }) },
+)
+inCluster("a job that a split moves during its pause keeps that pause, and its count of attempts", function* () {
+  yield* Effect.andThen(hopeless.enqueue(["a"], {}, moving), Effect.sleep("2 seconds"))
+  yield* TestCluster.split
+  expect(hopeless.events).toEqual(["begin a 1", "end a 1"])
+  yield* Effect.sleep("30 seconds")
+  expect(hopeless.events.join()).toBe("begin a 1,end a 1,begin a 2,end a 2,begin a 3,end a 3")
+  expect(attemptsMs.map((atMs) => Math.round((atMs - attemptsMs[0]!) / 1000))).toEqual([0, 10, 20])
+  expect(yield* textsOf("ann")).toEqual([expect.stringMatching(/^a: .*down 3 times/)])
+}, { services: reporting(hopeless.job) })
 
 const idle = probe(() => Effect.void)
 inCluster("idle workers put nothing into the log", function* () {
