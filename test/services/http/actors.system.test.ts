@@ -14,10 +14,11 @@ import {
 } from "@synod/synod"
 import { CounterServer } from "../../../examples/actors/counter.ts"
 import * as Admin from "../../../src/actors/admin.ts"
+import { maxLaneLength } from "../../../src/actors/limits.ts"
 import { directRoutes } from "../../../src/services/http/direct.ts"
 import { freePorts } from "../../cli/program.ts"
 import { deployed } from "../../serve/fixture.ts"
-import { alone, servedWith } from "./fixture.ts"
+import { alone, requestOf, servedWith } from "./fixture.ts"
 
 class Taken extends Schema.TaggedError<Taken>()("Taken", {}) {}
 
@@ -128,6 +129,28 @@ it.live("a key that is no finite number is the caller's fault on the path of the
         expect([key, got.status, got.body]).toEqual([key, 400, problem("use a finite number")])
       }
       expect((yield* ask("POST /v1/services/Gauge/Who", { key: 0.5, payload: null })).body).toBe(0.5)
+    }))
+})
+
+it.live("a call that sends to a full lane gets 429 and Retry-After, and other actors can still send", () => {
+  const Sender = Actor.make("Sender", {
+    key: Schema.String,
+    rpcs: RpcGroup.make(Rpc.make("Send", { payload: { count: Schema.Int } }), Rpc.make("Jam")),
+  })
+  const sender = Actor.implement(Sender, {
+    handlers: {
+      Send: ({ count }, { key }) => Effect.replicateEffect(Sender.send(key).Jam(), count, { discard: true }),
+      Jam: () => Effect.die("a bug"),
+    },
+  })
+  return servedWith([sender], ({ ask, handle }) =>
+    Effect.gen(function* () {
+      expect((yield* ask("POST /v1/actors/Sender/ann/Send", { count: maxLaneLength })).status).toBe(204)
+      const refusal = yield* Effect.promise(() => handle(requestOf("POST /v1/actors/Sender/ann/Send", { count: 1 })))
+      expect([refusal.status, refusal.headers.get("retry-after")]).toEqual([429, "1"])
+      expect(yield* Effect.promise(() => refusal.json()))
+        .toMatchObject({ type: "urn:synod:problem:NoRoom", error: { code: "NoRoom" } })
+      expect((yield* ask("POST /v1/actors/Sender/bob/Send", { count: 1 })).status).toBe(204)
     }))
 })
 
