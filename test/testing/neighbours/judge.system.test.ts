@@ -1,8 +1,15 @@
 /** The judge of progress passes what is right, and finds what is not. */
 import { expect, it } from "@effect/vitest"
 import { Effect } from "effect"
+import { busyFor } from "@synod/synod/testing"
+import * as Admin from "../../../src/actors/admin.ts"
+import { keyOf } from "../../../src/actors/Outbox.ts"
 import { NodeId } from "../../../src/model/NodeId.ts"
-import { listed } from "../../../src/testing/builtin/neighbours/situations.ts"
+import { flat, Ledger } from "../../../src/testing/builtin/neighbours/Ledger.ts"
+import { actors, errandOf, servicesOn } from "../../../src/testing/builtin/neighbours/program.ts"
+import { listed, refused } from "../../../src/testing/builtin/neighbours/situations.ts"
+import { neighbours } from "../../../src/testing/builtin/neighbours/subject.ts"
+import { inCluster } from "../../actors/fixture.ts"
 import { subjectWith, verdictOf } from "./day.ts"
 
 const dying = { kind: "dying", runMs: 0, way: "messages", spread: "one actor", count: 3, procedure: "Run" } as const
@@ -31,6 +38,62 @@ it.effect("a day fails if an accepted message that should take effect does not",
   )
 })
 
+it.effect("a day with faults passes, and judges the end of accepted work without a twin", () =>
+  Effect.map(
+    verdictOf(subjectWith(dying, { isCalm: false, nodes: 3 }), { small: true }),
+    ({ judged, schedule, situations, violations }) => {
+      expect(violations).toEqual([])
+      expect(schedule.strikes).not.toEqual([])
+      expect(situations[listed]).toBeGreaterThan(0)
+      expect(judged?.["a piece of healthy work, against the day without the neighbour"]).toBe(0)
+      expect(judged?.["the end of an accepted call, message, timer or job"]).toBeGreaterThan(dying.count)
+    },
+  ))
+
+it.effect("a small day passes whose neighbour and cluster are drawn", () =>
+  Effect.map(verdictOf(neighbours, { small: true }), ({ judged, situations, violations }) => {
+    expect(violations).toEqual([])
+    expect(Object.keys(situations)).toContainEqual(expect.stringContaining("a neighbour of the kind"))
+    expect(judged?.["the end of an accepted call, message, timer or job"]).toBeGreaterThan(0)
+  }))
+
+const house = { services: servicesOn({ spin: busyFor, endProcess: Effect.void }) }
+
+inCluster("the ledger finds a message, a timer and a job that have vanished without a reason", function* () {
+  const ledger = new Ledger()
+  const errands = [
+    errandOf("message", { steps: [{ _tag: "Send", to: "bob", afterMs: 1000 }] }),
+    errandOf("timer", { steps: [{ _tag: "Timer", afterMs: 1000, repeats: false }] }),
+    errandOf("job", { steps: [{ _tag: "Job", sleepMs: 1000, resultLength: 0, endsProcess: false }] }),
+    errandOf("spared", { steps: [{ _tag: "Timer", afterMs: 1000, repeats: false }] }),
+  ]
+  yield* ledger.begin(flat("ann"), errands, "takes effect, or is listed")
+  const { _discard, _messages } = yield* Admin.contractOf(actors.Flat.name).client
+  const { rows } = yield* _messages({ limit: 9, onlyFaulty: false })
+  for (const row of rows.filter(({ lane }) => lane !== "spared")) yield* _discard({ entry: keyOf(row) })
+  expect(yield* ledger.drain(3000)).toEqual({
+    open: ["message", "timer", "job"].map((id) => `${id} has not taken effect, and is not listed with a reason`),
+    wrong: [],
+    listed: 0,
+  })
+}, house)
+
+inCluster("the ledger finds an errand that has taken effect twice", function* () {
+  const ledger = new Ledger()
+  for (const id of ["once", "twice", "twice"]) yield* ledger.call(flat("ann"), errandOf(id))
+  const { open, wrong } = yield* ledger.drain(0)
+  expect([open, new Set(wrong)]).toEqual([[], new Set(["twice took effect 2 times"])])
+}, house)
+
+it.effect("healthy work keeps its bound beside a backlog so full that calls are refused", () =>
+  Effect.map(
+    verdictOf(subjectWith({ kind: "full backlog", length: 1_200_000, isDueToday: true })),
+    ({ situations, violations }) => {
+      expect(violations).toEqual([])
+      expect(situations[refused]).toBeGreaterThan(0)
+    },
+  ))
+
 const many = { spread: "fan-out", procedure: "Run" } as const
 
 it.effect.each(
@@ -41,7 +104,6 @@ it.effect.each(
     ["slow reads of new actors", { ...many, kind: "slow", runMs: 60, way: "reads", count: 60 }, 1],
     ["runs that change the leader", { ...many, kind: "slow", runMs: 1000, way: "messages", count: 20 }, 3],
     ["an endless read", { ...many, kind: "endless", way: "reads", count: 1 }, 3],
-    ["a full backlog", { kind: "full backlog", length: 1_200_000, isDueToday: true }, 1],
     ["a costly live query", { kind: "costly live query", runMs: 150, writes: true }, 1],
     ["many jobs", { kind: "many jobs", count: 120, sleepMs: 500 }, 1],
     ["a job with a huge result", { kind: "huge result", of: "job", length: 2e6 }, 1],
