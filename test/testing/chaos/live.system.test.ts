@@ -37,6 +37,12 @@ const broken = (options: Pick<Options, "seconds" | "schedule" | "connect" | "ser
   }))
 }
 
+const starve = (node: NodeId): Schedule.Strike => ({
+  atMs: 4500,
+  forMs: 2000,
+  fault: { _tag: "Pause", node, starved: { stopMs: 100, runMs: 5 } },
+})
+
 const badDays: Schedule.Schedule = {
   faulty: [c],
   strikes: [
@@ -44,6 +50,7 @@ const badDays: Schedule.Schedule = {
     { atMs: 1500, forMs: 1000, fault: { _tag: "Pause", node: b } },
     { atMs: 2800, forMs: 1500, fault: { _tag: "Partition", groups: [[a], [b, c]] } },
     { atMs: 3000, forMs: 500, fault: { _tag: "DamageRecord", node: c, how: "corrupt" } },
+    ...[a, b, c].map(starve),
   ],
 }
 
@@ -58,12 +65,12 @@ const gullible: Connect = (urls, timeout) =>
   ).pipe(Layer.provide(WebSocketClient.layer({ urls, timeout })))
 
 describe("A live cluster", () => {
-  it("survives a kill, a pause, a partition and a damaged disk", async () => {
-    const report = await broken({ service: "key-value", seconds: 5, schedule: badDays })
+  it("survives a kill, a pause, a partition, a damaged disk, and starvation of each node", async () => {
+    const report = await broken({ service: "key-value", seconds: 7, schedule: badDays })
     expect(report.violations).toEqual([])
     expect(report.undecided).toEqual([])
     expect(report.holds).toHaveLength(5)
-    expect(report.faults).toEqual({ Crash: 1, Pause: 1, Partition: 1, DamageRecord: 1 })
+    expect(report.faults).toEqual({ Crash: 1, Pause: 4, Partition: 1, DamageRecord: 1 })
     expect(report.elections).toBeGreaterThan(0)
     expect(report.operations.answered).toBeGreaterThan(0)
   })
