@@ -215,7 +215,7 @@ export class Runner {
         onWaiting()
       }),
     }
-    const attempt = Effect.provideService(paced(this.begin(job, lease)), Waiting, waiting)
+    const attempt = Effect.provideService(paced(this.begin(job, lease), job.held.entry[0]), Waiting, waiting)
     const displacement = Effect.as<Conclusion>({ _tag: "Waits", pauseMs: pauseMsAfter(job.attempt) })(displaced.await)
     return Effect.gen({ self: this }, function* () {
       const result = lease.leftMs <= 0

@@ -1,5 +1,6 @@
 /**
- * Keeps attempts that block from running back to back. Their times would add up, and the process could renew no lease meanwhile.
+ * Keeps attempts that block from running back to back. Their times would add up, and meanwhile the process could neither renew a
+ * lease nor answer a call.
  *
  * The fibers of attempts get a scheduler that holds them back for a moment after the process has stood still. It cannot
  * hold back the code within an async function. Effect lets a fiber run for a number of steps, however long they take. Here it also yields by time.
@@ -9,6 +10,7 @@
 import { Clock, Context, Effect, Number, Scheduler } from "effect"
 import { memoize } from "effect/Function"
 import { violated } from "../../internal/invariant.ts"
+import { RoundRobin } from "../../internal/RoundRobin.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 
 /** After the process has stood still for so long, all attempts pause for a moment. Shorter blocks add up. */
@@ -18,11 +20,49 @@ const pauseMs = { minimum: 250, maximum: 2500 }
 /** A timer of this length shows a block by being late. */
 const probeMs = 25
 
-/** An attempt that has run for a slice rests, so that its process reads its sockets. */
+/** Attempts rest after a slice, whether one has used it or several in a row. Their process then reads its sockets. */
 const sliceMs = 20
 const restMs = 1
 
+/** A call passes through a node several times. So the rest after a long slice has time for all of those. */
+const restMsAfter = (usedMs: number): number => Math.min(usedMs / 8, 25)
+
 type After = (ms: number, task: () => void) => void
+
+/** A heavy attempt has used up a slice by itself. A light one has only come after others. */
+type Weight = "light" | "heavy"
+
+interface Waiter {
+  readonly actor: string
+  readonly weight: Weight
+  readonly resume: () => void
+}
+
+/** The attempts that wait for a slice. Light and heavy ones get slices in turn, and within each, actors take turns. */
+class Waiters {
+  private readonly queues = { light: new RoundRobin<Waiter>(), heavy: new RoundRobin<Waiter>() }
+  private latest: Weight = "heavy"
+
+  get isEmpty(): boolean {
+    return this.queues.light.isEmpty && this.queues.heavy.isEmpty
+  }
+
+  add(waiter: Waiter): void {
+    this.queues[waiter.weight].add([waiter.actor], waiter)
+  }
+
+  /** Lets those of one weight go on, until the slice is over. */
+  resumeUntil(isOver: () => boolean): void {
+    const other = this.latest === "light" ? "heavy" : "light"
+    if (!this.queues[other].isEmpty) this.latest = other
+    const queue = this.queues[this.latest]
+    do {
+      const waiter = queue.next ?? violated("a timer is set, but no attempt waits")
+      queue.remove([waiter.actor], waiter)
+      waiter.resume()
+    } while (!queue.isEmpty && !isOver())
+  }
+}
 
 /** The pace of one process. */
 class Pace {
@@ -30,14 +70,23 @@ class Pace {
   private pausesUntilMs = -Infinity
   /** From when the timer counts as late; `undefined` if none is set. */
   private lateFromMs: number | undefined
-  /** The attempt that has run last, until the event loop has come to its timers. */
+  /** The attempt that has run last, until the event loop has come to its timers. That ends the slice. */
   private current: object | undefined
-  /** The attempts that have used up a slice. The first one has a timer, or is running. */
-  private readonly resting: Array<() => void> = []
+  private sliceBeganMs = Infinity
+  private restsUntilMs = -Infinity
+  private readonly waiters = new Waiters()
+  /** Whether a timer is set for the waiters, or has just fired. */
+  private isResuming = false
   private readonly clock: Clock.Clock
 
   constructor(clock: Clock.Clock) {
     this.clock = clock
+  }
+
+  /** Whether attempts have used up a slice together, and have not rested yet. Many may begin or wake at the same moment. */
+  get isSliceOver(): boolean {
+    const nowMs = monotonicMs(this.clock)
+    return nowMs - this.sliceBeganMs >= sliceMs || nowMs < this.restsUntilMs
   }
 
   /** How long a fiber must wait before it goes on. If it need not, the time that it then blocks is counted. */
@@ -56,25 +105,39 @@ class Pace {
   /** Notes that an attempt runs. Returns whether it merely goes on, with neither timers nor another attempt in between. */
   enter(attempt: object, after: After): boolean {
     const { current } = this
-    if (current === undefined) after(restMs, () => this.current = undefined)
+    if (current === undefined) this.beginSlice(after)
     this.current = attempt
     return current === attempt
   }
 
-  /** Queues an attempt that has used up its slice. They go on one at a time, so others wait for one step, and not for one of each. */
-  rest(resume: () => void, after: After): void {
-    if (this.resting.push(resume) === 1) this.resumeNext(restMs, after)
+  /** Queues an attempt. They go on a slice at a time, so others wait for one long step, and not for one of each. */
+  rest(waiter: Waiter, after: After): void {
+    this.waiters.add(waiter)
+    if (!this.isResuming) this.resumeAfter(restMs, after)
   }
 
-  private resumeNext(delayMs: number, after: After): void {
+  private resumeAfter(delayMs: number, after: After): void {
+    this.isResuming = true
     after(delayMs, () => {
-      const ms = this.waitMs(after)
-      if (ms > 0) return this.resumeNext(ms, after)
-      const resume = this.resting[0] ?? violated("a timer is set, but no attempt rests")
-      resume()
-      this.resting.shift()
-      if (this.resting.length > 0) this.resumeNext(restMs, after)
+      const ms = Math.max(this.waitMs(after), this.restsUntilMs - monotonicMs(this.clock))
+      if (ms > 0) return this.resumeAfter(ms, after)
+      this.waiters.resumeUntil(() => this.isSliceOver)
+      this.isResuming = false
+      if (!this.waiters.isEmpty) this.resumeAfter(restMs, after)
     })
+  }
+
+  private beginSlice(after: After): void {
+    this.sliceBeganMs = monotonicMs(this.clock)
+    after(restMs, () => this.endSlice())
+  }
+
+  private endSlice(): void {
+    const nowMs = monotonicMs(this.clock)
+    const usedMs = nowMs - this.sliceBeganMs
+    if (usedMs >= sliceMs) this.restsUntilMs = nowMs + restMsAfter(usedMs)
+    this.current = undefined
+    this.sliceBeganMs = Infinity
   }
 
   /** Counts the block that has just ended, if any. Returns the time. */
@@ -98,14 +161,17 @@ const paceOf = memoize((clock: Clock.Clock) => new Pace(clock))
 /** The slices of one attempt. All its fibers share them, so forking a fiber for each step gains no time. */
 class Slices {
   private beganMs: number
-  private needsRest = false
+  /** Set if it must rest before it goes on. */
+  private restsAs: Weight | undefined
   /** The tasks that wait for the next slice. */
   private readonly resting = new Set<() => void>()
+  private readonly actor: string
   private readonly clock: Clock.Clock
   private readonly pace: Pace
   private readonly after: After
 
-  constructor(clock: Clock.Clock, after: After) {
+  constructor(actor: string, clock: Clock.Clock, after: After) {
+    this.actor = actor
     this.clock = clock
     this.beganMs = monotonicMs(clock)
     this.pace = paceOf(clock)
@@ -115,18 +181,19 @@ class Slices {
   /** Whether a fiber that begins or resumes must wait. */
   holdsBack(): boolean {
     this.enter()
-    return this.pace.waitMs(this.after) > 0 || this.isOver()
+    return this.pace.waitMs(this.after) > 0 || this.isOver() || this.pace.isSliceOver
   }
 
   isOver(): boolean {
     const isOver = monotonicMs(this.clock) - this.beganMs >= sliceMs
-    this.needsRest ||= isOver
+    if (isOver) this.restsAs = "heavy"
     return isOver
   }
 
   runWhenFree(task: () => void): void {
-    if (this.needsRest) {
-      if (this.resting.add(task).size === 1) this.rest()
+    if (this.pace.isSliceOver) this.restsAs ??= "light"
+    if (this.restsAs !== undefined) {
+      if (this.resting.add(task).size === 1) this.rest(this.restsAs)
       return
     }
     const ms = this.pace.waitMs(this.after)
@@ -141,12 +208,12 @@ class Slices {
     if (!this.pace.enter(this, this.after)) this.beganMs = monotonicMs(this.clock)
   }
 
-  private rest(): void {
-    this.pace.rest(() => this.resume(), this.after)
+  private rest(weight: Weight): void {
+    this.pace.rest({ actor: this.actor, weight, resume: () => this.resume() }, this.after)
   }
 
   private resume(): void {
-    this.needsRest = false
+    this.restsAs = undefined
     this.pace.enter(this, this.after)
     this.beganMs = monotonicMs(this.clock)
     for (const task of this.resting) {
@@ -154,14 +221,14 @@ class Slices {
       this.resting.delete(task)
       if (this.isOver()) break
     }
-    if (this.resting.size > 0) this.rest()
+    if (this.resting.size > 0) this.rest("heavy")
   }
 }
 
-const schedulerIn = (context: Context.Context<never>): Scheduler.Scheduler => {
+const schedulerIn = (context: Context.Context<never>, actor: string): Scheduler.Scheduler => {
   const own = Context.get(context, Scheduler.Scheduler)
   const after: After = (ms, task) => void Effect.runForkWith(context)(Effect.sleep(Math.ceil(ms))).addObserver(task)
-  const slices = new Slices(Context.get(context, Clock.Clock), after)
+  const slices = new Slices(actor, Context.get(context, Clock.Clock), after)
   return {
     executionMode: own.executionMode,
     // The first operation is the one with which a fiber begins or resumes.
@@ -178,8 +245,8 @@ const schedulerIn = (context: Context.Context<never>): Scheduler.Scheduler => {
   }
 }
 
-/** Runs an attempt, and all fibers that it forks, at the pace of its process. */
-export const paced = <A, R>(attempt: Effect.Effect<A, never, R>): Effect.Effect<A, never, R> =>
+/** Runs an attempt of this actor's job, and all fibers that it forks, at the pace of its process. */
+export const paced = <A, R>(attempt: Effect.Effect<A, never, R>, actor: string): Effect.Effect<A, never, R> =>
   Effect.contextWith((context: Context.Context<never>) =>
-    Effect.provideService(attempt, Scheduler.Scheduler, schedulerIn(context))
+    Effect.provideService(attempt, Scheduler.Scheduler, schedulerIn(context, actor))
   )

@@ -19,9 +19,9 @@
  * @module
  */
 import { violated } from "../../internal/invariant.ts"
+import { type Path, RoundRobin } from "../../internal/RoundRobin.ts"
 import type { Timers } from "../../internal/time/Timers.ts"
 import { maxKeptLength } from "./limits.ts"
-import { type Path, RoundRobin } from "./RoundRobin.ts"
 
 /** A request of a connection. */
 export interface Job {
