@@ -64,7 +64,7 @@ inCluster("the ledger finds a message, a timer and a job that have vanished with
   const errands = [
     errandOf("message", { steps: [{ _tag: "Send", to: "bob", afterMs: 1000 }] }),
     errandOf("timer", { steps: [{ _tag: "Timer", afterMs: 1000, repeats: false }] }),
-    errandOf("job", { steps: [{ _tag: "Job", sleepMs: 1000, resultLength: 0, endsProcess: false }] }),
+    errandOf("job", { steps: [{ _tag: "Job", sleepMs: 1000, runMs: 0, resultLength: 0, endsProcess: false }] }),
     errandOf("spared", { steps: [{ _tag: "Timer", afterMs: 1000, repeats: false }] }),
   ]
   yield* ledger.begin(flat("ann"), errands, "takes effect, or is listed")
@@ -105,7 +105,8 @@ it.effect.each(
     ["runs that change the leader", { ...many, kind: "slow", runMs: 1000, way: "messages", count: 20 }, 3],
     ["an endless read", { ...many, kind: "endless", way: "reads", count: 1 }, 3],
     ["a costly live query", { kind: "costly live query", runMs: 150, writes: true }, 1],
-    ["many jobs", { kind: "many jobs", count: 120, sleepMs: 500 }, 1],
+    ["many jobs", { kind: "many jobs", count: 120, sleepMs: 500, runMs: 0 }, 1],
+    ["jobs that take the processor", { kind: "many jobs", count: 120, sleepMs: 500, runMs: 60 }, 3],
     ["a job with a huge result", { kind: "huge result", of: "job", length: 2e6 }, 1],
     ["a read with a huge answer", { kind: "huge result", of: "read", length: 2e7 }, 1],
     ["a crashing worker", { kind: "crashing worker" }, 3],

@@ -28,7 +28,8 @@ export type Neighbour =
   | { readonly kind: "endless" } & Burst
   /** It follows a slow query. If it `writes`, the answer keeps changing. */
   | { readonly kind: "costly live query"; readonly runMs: RunMs; readonly writes: boolean }
-  | { readonly kind: "many jobs"; readonly count: number; readonly sleepMs: number }
+  /** Each waits for `sleepMs`, and then takes the processor for `runMs`. */
+  | { readonly kind: "many jobs"; readonly count: number; readonly sleepMs: number; readonly runMs: number }
   | { readonly kind: "huge result"; readonly of: "job" | "read" | "live query"; readonly length: number }
   /** It schedules messages of this length in all. Each is passed on when it is due. */
   | { readonly kind: "full backlog"; readonly length: number; readonly isDueToday: boolean }
@@ -60,6 +61,7 @@ const send = (to: string, afterMs = 0): Step => ({ _tag: "Send", to, afterMs })
 const job = (traits: Partial<Extract<Step, { readonly _tag: "Job" }>>): Step => ({
   _tag: "Job",
   sleepMs: 0,
+  runMs: 0,
   resultLength: 0,
   endsProcess: false,
   ...traits,
@@ -182,7 +184,12 @@ export const act = (neighbour: Neighbour, forMs: number, witness: Witness): Act 
     case "costly live query":
       return follow(neighbour.runMs, neighbour.writes, forMs, witness)
     case "many jobs":
-      return enqueue(neighbour.count, job({ sleepMs: neighbour.sleepMs }), "takes effect", witness)
+      return enqueue(
+        neighbour.count,
+        job({ sleepMs: neighbour.sleepMs, runMs: neighbour.runMs }),
+        "takes effect",
+        witness,
+      )
     case "huge result":
       return neighbour.of === "job"
         ? enqueue(1, job({ resultLength: neighbour.length }), "takes effect, or is listed", witness)
@@ -224,7 +231,7 @@ export const tollOf = (neighbour: Neighbour): Toll => {
       return writes ? { ...noToll, runMs } : { ...noToll, onceMs: runMs }
     }
     case "many jobs":
-      return { ...noToll, jobMs: neighbour.sleepMs }
+      return { ...noToll, runMs: neighbour.runMs, jobMs: neighbour.sleepMs + neighbour.runMs }
     default:
       return noToll
   }

@@ -75,7 +75,7 @@ const draws: readonly [(dice: Dice) => Neighbour, ...ReadonlyArray<(dice: Dice) 
     runMs: dice.oneOf<RunMs>(150, 350, 1000, "endless"),
     writes: dice.isDrawn(1 / 2),
   }),
-  (dice) => ({ kind: "many jobs", count: 120, sleepMs: dice.oneOf(500, 2000) }),
+  (dice) => ({ kind: "many jobs", count: 120, sleepMs: dice.oneOf(500, 2000), runMs: dice.oneOf(0, 60) }),
   (dice) => ({
     kind: "huge result",
     of: dice.oneOf("job", "job", "read", "live query"),

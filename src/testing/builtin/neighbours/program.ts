@@ -16,7 +16,7 @@ import * as ReplicatedService from "../../../replicated/ReplicatedService.ts"
 const Step = Schema.TaggedUnion({
   Send: { to: Schema.String, afterMs: Schema.Natural },
   Timer: { afterMs: Schema.Natural, repeats: Schema.Boolean },
-  Job: { sleepMs: Schema.Natural, resultLength: Schema.Natural, endsProcess: Schema.Boolean },
+  Job: { sleepMs: Schema.Natural, runMs: Schema.Natural, resultLength: Schema.Natural, endsProcess: Schema.Boolean },
 })
 export type Step = typeof Step.Type
 
@@ -117,8 +117,9 @@ const jobOn = (host: Host) =>
   Job.make("SynodChore", {
     payload: Schema.Struct({ step: Step.cases.Job, errand: Errand }),
     success: Schema.String,
-    run: Effect.fnUntraced(function* ({ step: { endsProcess, resultLength, sleepMs } }) {
+    run: Effect.fnUntraced(function* ({ step: { endsProcess, resultLength, runMs, sleepMs } }) {
       yield* Effect.sleep(sleepMs)
+      host.spin(runMs)
       if (endsProcess) yield* host.endProcess
       return "x".repeat(resultLength)
     }),

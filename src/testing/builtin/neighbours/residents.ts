@@ -64,7 +64,9 @@ export const drawPieces = (dice: Dice, count: number, forMs: number, watched: Ac
 
 const stepsOf = ({ afterMs, from, kind, to }: Piece): ReadonlyArray<Step> => {
   if (kind === "timer") return [{ _tag: "Timer", afterMs, repeats: false }]
-  if (kind === "job") return [{ _tag: "Job", sleepMs: Math.min(afterMs, 100), resultLength: 1, endsProcess: false }]
+  if (kind === "job") {
+    return [{ _tag: "Job", sleepMs: Math.min(afterMs, 100), runMs: 0, resultLength: 1, endsProcess: false }]
+  }
   const receivers = kind === "message" ? [to] : [to, from.key]
   return receivers.map((to) => ({ _tag: "Send", to, afterMs: 0 }))
 }
