@@ -7,7 +7,7 @@
  *
  * @module
  */
-import { Effect, Exit, Scope, Semaphore, Stream } from "effect"
+import { type Context, Effect, Exit, Scope, Semaphore, Stream } from "effect"
 import { Recent } from "../../internal/Recent.ts"
 import { ofText } from "../../model/hash.ts"
 import { type Directory, merge, ownerOf, type Partition } from "../../model/Partition.ts"
@@ -72,12 +72,15 @@ export class Router implements ClientPartitions {
   private readonly connecting = Semaphore.makeUnsafe(1)
   private readonly connect: Connect
   private readonly scope: Scope.Scope
+  /** That of the client. Its lasting fibers must not inherit a caller's, whose transaction would wait for them. */
+  private readonly context: Context.Context<never>
 
-  constructor(home: Client, connect: Connect, scope: Scope.Scope) {
+  constructor(home: Client, connect: Connect, scope: Scope.Scope, context: Context.Context<never>) {
     this.first = home
     this.home = local(home)
     this.connect = connect
     this.scope = scope
+    this.context = context
   }
 
   /** The clients of all partitions that it has used. */
@@ -171,7 +174,8 @@ export class Router implements ClientPartitions {
     const latest = () => this.directory.find((listed) => listed.id === id) ?? asked.entry
     const client = yield* Scope.provide(this.connect(latest), scope)
     this.others.set(from, { id, client, scope, asked })
-    yield* Effect.forkIn(Effect.interruptible(this.lookOutFor(partition, client)), scope)
+    const lookOut = Effect.forkIn(Effect.interruptible(this.lookOutFor(partition, client)), scope)
+    yield* Effect.setContext(lookOut, this.context)
     if (known !== undefined) yield* Scope.close(known.scope, Exit.void)
     return client
   }, Effect.uninterruptible)

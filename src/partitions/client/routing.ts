@@ -24,7 +24,8 @@ export const toPartitions = (
     const options = { ...timeout !== undefined && { timeout }, ...transportTo && { transportTo } }
     const connect: Connect = (partition) =>
       connectTo(transportsTo(partition, given, transportTo, after), { ...options, cluster: partition().id })
-    const router = new Router(home, connect, yield* Scope.fork(yield* Effect.scope, "parallel"))
+    const scope = yield* Scope.fork(yield* Effect.scope, "parallel")
+    const router = new Router(home, connect, scope, yield* Effect.context<never>())
     const { all, caughtUp } = new RoutedQueries(router, after)
     return {
       ...home,
