@@ -1,7 +1,8 @@
 /** Several partitions as one application. */
 import { expect } from "@effect/vitest"
-import { Effect, Fiber, Option, Stream } from "effect"
-import { KeyValue, Live, ReplicatedClient, type Table, Transaction } from "@synod/synod"
+import { Duration, Effect, Fiber, Option, Schema, Stream } from "effect"
+import { Rpc, RpcGroup } from "effect/rpc"
+import { Actor, KeyValue, Live, ReplicatedClient, type Table, Transaction } from "@synod/synod"
 import { TestCluster } from "@synod/synod/testing"
 import {
   Account,
@@ -107,3 +108,24 @@ inCluster("one stream combines the live queries of two partitions", function* ()
   yield* Effect.all([account(first).Add({ amount: 1 }), account(fourth).Add({ amount: 2 })])
   expect(yield* Fiber.join(reader)).toEqual(Option.some({ here: 1, there: 2 }))
 }, two)
+
+inCluster("a transaction that is the first to reach a partition commits without delay", function* () {
+  const account = yield* Account.client
+  yield* account(first).Add({ amount: 1 })
+  const both = Transaction.run(Effect.forEach([first, fourth], (key) => account(key).Add({ amount: 1 })))
+  const [took, balances] = yield* Effect.timed(both)
+  expect(balances).toEqual([2, 1])
+  expect(Duration.toMillis(took)).toBeLessThan(500)
+}, two)
+
+const Version = Actor.make("Version", {
+  key: Schema.String,
+  rpcs: RpcGroup.make(Rpc.make("Name", { success: Schema.String })),
+})
+const versionNamed = (name: string) => [Actor.implement(Version, { handlers: { Name: () => Effect.succeed(name) } })]
+
+inCluster("a test's new partition runs the program that was deployed last, even to one node", function* () {
+  const { deploy } = yield* TestCluster
+  yield* Effect.all([deploy(versionNamed("old")), deploy(versionNamed("new"), ["a"]), TestCluster.split])
+  expect(yield* (yield* Version.client)(fourth).Name()).toBe("new")
+}, { services: versionNamed("old") })

@@ -360,7 +360,7 @@ const startCluster = Effect.fnUntraced(function* (
   const nodes = names.map((name) => NodeId.make(name))
   let failure: Server.ServerFailed | undefined
   const deployed = new Map<NodeId, Services>()
-  const latest = () => [...deployed.values()].at(-1) ?? services
+  let latest = services
   const agreement = new Agreement()
   // Its reference machine runs the first version of the services.
   const referencesNow = () =>
@@ -399,6 +399,7 @@ const startCluster = Effect.fnUntraced(function* (
       const targets = new Set(chosen.map((name) => NodeId.make(name)))
       yield* Effect.forEach(targets, site.crash)
       for (const node of targets) deployed.set(node, services)
+      latest = services
       yield* Effect.forEach(targets, restart, { concurrency: "unbounded" })
     }),
     partition: (...groups) =>
@@ -407,12 +408,12 @@ const startCluster = Effect.fnUntraced(function* (
     heal: Effect.map(site.heal, () => links.heal(cluster)),
     fetch: (node, path, init) =>
       site.on(NodeId.make(node))(Effect.suspend(() => answer(new Request(new URL(path, `http://${node}`), init)))),
-    split: Effect.suspend(() => split(cluster, { ...given, services: latest() })),
+    split: Effect.suspend(() => split(cluster, { ...given, services: latest })),
     skip: (duration) => skip(links, duration),
     jobs: (job) =>
       workers === "real"
         ? Effect.die(new Error(takenByWorkers))
-        : Effect.suspend(() => Effect.provideContext(jobsIn(latest(), job), clients)),
+        : Effect.suspend(() => Effect.provideContext(jobsIn(latest, job), clients)),
     other,
   }))
 })
