@@ -4,7 +4,7 @@
  * @module
  */
 import { Array as Arr, Result, Schema } from "effect"
-import { type Fields, pickedBy } from "../internal/functionText.ts"
+import { type Fields, pickedFromKeyBy } from "../internal/functionText.ts"
 import { violated } from "../internal/invariant.ts"
 import { once } from "../internal/memoize.ts"
 import type { ActorKey, Field } from "../model/ActorKey.ts"
@@ -55,7 +55,7 @@ const pinningOf = ({ keys, name, partitionKey }: Contract): Pick<Placement, "cod
         "it uses a cache, a property of a function, or something that has changed since the node started",
       )
     }
-    const picked = pickedBy(String(code))
+    const picked = pickedFromKeyBy(String(code))
     return Result.succeed({ source: String(code), fingerprint, exact: picked ? fingerprintOfFields(picked) : exact })
   }
   return {

@@ -115,14 +115,17 @@ export const withoutLayout = (source: string): string => withoutNeedlessParenthe
 /** One field, or a tuple of fields. */
 export type Fields = string | ReadonlyArray<string>
 
-const head = String.raw`(?:function )?(?:(?!async )[\w$]+ )?\( ([\w$]+|\{ [\w$ ,:]+ \}) \)|([\w$]+)`
-const simpleFunction = new RegExp(String.raw`^(?:${head}) (?:=> )?(?:\{ return ([^{}]+) \}|([^{}]+))$`)
+const identifier = String.raw`[\p{ID_Continue}$]+`
+const flatPattern = String.raw`\{ [\p{ID_Continue}$ ,:]+ \}`
+const head = String.raw`(?:function )?(?:(?!async )${identifier} )?\( (${identifier}|${flatPattern}) \)|(${identifier})`
+const simpleFunction = new RegExp(String.raw`^(?:${head}) (?:=> )?(?:\{ return ([^{}]+) \}|([^{}]+))$`, "u")
+const access = new RegExp(String.raw`^(\S+) (?:\.(${identifier})|\[ ["']([^"'\\]*)["'] \])$`, "u")
 
 /** Finds the field that an expression names, given the parameter of its function. */
 const fieldFinder = (parameter: string): (expression: string) => string | undefined => {
   if (!parameter.startsWith("{")) {
     return (expression) => {
-      const [, object, name, quoted] = /^(\S+) (?:\.([\w$]+)|\[ ["']([^"'\\]*)["'] \])$/.exec(expression) ?? []
+      const [, object, name, quoted] = access.exec(expression) ?? []
       return object === parameter ? name ?? quoted : undefined
     }
   }
@@ -148,7 +151,10 @@ const pickedIn = (text: string): Fields | undefined => {
 /** The fields that a function returns, as `(row) => row.id` and `({ a, b }) => [b, a]` do. `undefined` if it does more. */
 export const pickedBy = (source: string): Fields | undefined => pickedIn(withoutLayout(source))
 
-const unpacking = new RegExp(String.raw`^(?:${head}) (?:=> )?\{ (?:const|let|var) (\{ [\w$ ,:]+ \}) = ([\w$]+) return `)
+const unpacking = new RegExp(
+  String.raw`^(?:${head}) (?:=> )?\{ (?:const|let|var) (${flatPattern}) = (${identifier}) return `,
+  "u",
+)
 
 /**
  * The fields that a partition key picks. Its argument is never missing, so it may use `?.`. It may also take that apart in a first

@@ -92,6 +92,8 @@ it.each<readonly [string, unknown]>([
   ["(k) => [k.a]", ["a"]],
   ["(k) => k", undefined],
   ["(k) => other.team", undefined],
+  ["(schlüssel) => schlüssel.größe", "größe"],
+  ["({ größe, 名前: name }) => [größe, name]", ["größe", "名前"]],
   ["({ team }) => other", undefined],
   ["({ team }) => team.length", undefined],
   ["({ team = 1 }) => team", undefined],
