@@ -117,6 +117,12 @@ for (const [what, partitionKey] of Object.entries(picking)) {
     yield* deploy("team")
     expect(yield* joinAll([first, fourth])).toEqual([2, 2])
   }, { services: [rooms(partitionKey)], partitions: 2 })
+
+  inCluster(`after a split by the name of a field, a function that ${what} can come back`, function* () {
+    expect(yield* joinAll([first, fourth])).toEqual([1, 1])
+    yield* deploy(partitionKey)
+    expect(yield* joinAll([first, fourth])).toEqual([2, 2])
+  }, { services: [rooms("team")], partitions: 2 })
 }
 
 it("a name that is no field of the key is refused", () => {
@@ -179,6 +185,23 @@ scenario(
     expect(yield* Fiber.join(followed)).toMatchObject({ value: 1 })
     expect(yield* Effect.provide(joinAll([first, fourth]), zero.newClient)).toEqual([2, 2])
     expect(yield* runWith(earlier, zero, "preflight")).toMatch(/FAILS.*synod partitions accept.*exit 1/s)
+  },
+)
+
+scenario(
+  "a partition that has no such actor yet accepts a key too, since the earlier version may create one",
+  function* () {
+    const [zero, one] = yield* splitTwo(({ team }) => team.trim())
+    const rewritten: PartitionKey = ({ team }) => team.trimStart().trimEnd()
+    const deploy = (node: Node) => Effect.andThen(node.stop, node.startAgain([purses(), rooms(rewritten)]))
+    yield* Effect.provide(joinAll([first]), zero.context)
+    yield* deploy(zero)
+    const accept = (...flags: Array<string>) => runWith(rewritten, zero, "partitions", "accept", ...flags)
+    expect(yield* accept()).toMatch(/of partition 1 may still serve Room.*exit 1/s)
+    expect(yield* accept("--same-results")).toMatch(/of Room may serve now.\nexit 0/)
+    expect(yield* Effect.provide(joinAll([fourth]), zero.newClient)).toEqual([1])
+    yield* deploy(one)
+    expect(yield* Effect.provide(joinAll([first, fourth]), zero.newClient)).toEqual([2, 2])
   },
 )
 

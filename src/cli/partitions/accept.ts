@@ -7,7 +7,7 @@ import { Array as Arr, Effect } from "effect"
 import { rest } from "../../internal/time/rest.ts"
 import { realWatchdog } from "../../internal/time/timeLimit.ts"
 import type { Partition } from "../../model/Partition.ts"
-import { checkPlacement } from "../../partitions/machine/checkPlacement.ts"
+import { type Checked, checkPlacement } from "../../partitions/machine/checkPlacement.ts"
 import { partitionOf } from "../../partitions/machine/PartitionState.ts"
 import { offlineMachine, replay } from "../../replicated/machine/deploy/preflight.ts"
 import { offline } from "../../replicated/machine/deploy/room.ts"
@@ -63,6 +63,12 @@ const check = Effect.fnUntraced(function* (access: ClusterAccess, partition: Par
   )
 }, Effect.scoped)
 
+/** Leaves out the types whose key nothing binds in any partition. Those change it by themselves. */
+const ofBoundTypes = <A extends Checked & { readonly service: string }>(all: ReadonlyArray<A>): ReadonlyArray<A> => {
+  const bound = all.filter(({ isUnbound, replacement }) => replacement !== undefined && !isUnbound)
+  return all.filter(({ isUnbound, service }) => !isUnbound || bound.some((one) => one.service === service))
+}
+
 /**
  * It checks all partitions before it changes any. No check of stored actors covers those that another version creates later. So
  * only one version may serve, unless the operator knows that both have the same results.
@@ -70,7 +76,8 @@ const check = Effect.fnUntraced(function* (access: ClusterAccess, partition: Par
 export const accept = Effect.fnUntraced(function* (access: ClusterAccess, hasSameResults: boolean) {
   if ((yield* Extensions).services.length === 0) return yield* refuse("run this command with your own program")
   const partitions = yield* allPartitions
-  const all = (yield* Effect.forEach(partitions, (partition) => check(access, partition))).flat()
+  const checked = (yield* Effect.forEach(partitions, (partition) => check(access, partition))).flat()
+  const all = hasSameResults ? checked : ofBoundTypes(checked)
   if ((yield* allPartitions).length > partitions.length) return yield* refuse(hasSplit)
   for (const { partition, problem, service } of all) {
     if (problem !== undefined) return yield* refuse(`in partition ${partition.number}, ${service}: ${problem}`)

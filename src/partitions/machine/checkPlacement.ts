@@ -12,7 +12,7 @@ import type { Compiled } from "../../replicated/machine/service/Procedure.ts"
 import { tablesIn } from "../../replicated/machine/rows/StoredTables.ts"
 import type { OwnPartition } from "../../replicated/machine/service/Service.ts"
 import { costOfRow, type Work } from "../../replicated/machine/snapshot/Work.ts"
-import type { State } from "../state.ts"
+import type { Samples, State } from "../state.ts"
 import { mayBeDoubled, mayReplace, type Misplacement, misplacementOf, sampleOf } from "./fit.ts"
 import type { Identity, Placement } from "../../replicated/machine/service/Placement.ts"
 
@@ -26,6 +26,8 @@ export interface Checked {
   readonly acceptable?: { readonly fingerprint: string; readonly strays: number } | undefined
   /** Present if that is another partition key than the noted ones. */
   readonly replacement?: Pick<Identity, "source" | "fingerprint"> | undefined
+  /** Whether nothing in this partition depends on the noted key so far. Then the other one may serve unasked. */
+  readonly isUnbound?: true
   /** Describes the rows that an earlier release has put here by the order of a key's fields. */
   readonly strays: ReadonlyArray<string>
 }
@@ -70,6 +72,15 @@ const inWords = ({ movedKey, why }: Misplacement): string =>
   movedKey === undefined ? why : `${why}. This version gives another result for the key ${movedKey}. ` +
     "That counts even if no such actor is stored, because nodes with the earlier version may still create it"
 
+/** An operator can accept its key ahead of time, since the earlier version may yet create an actor here. */
+const unbound = (service: Compiled, samples: Samples): Checked => {
+  const { placement } = service
+  const isAcceptable = misplacementOf(service, samples)?.isAcceptable && !sampleOf(service, samples)?.isTentative
+  if (placement === undefined || !isAcceptable) return { strays: [] }
+  const { exact: fingerprint, ...replacement } = Result.getOrThrow(placement.identity())
+  return { isUnbound: true, acceptable: { fingerprint, strays: 0 }, replacement, strays: [] }
+}
+
 /** What a partition owns, and what it has stored of that. */
 interface Owned {
   readonly own: OwnPartition | undefined
@@ -81,7 +92,7 @@ export function* checkPlacement(machine: Installed, ownership: Owned | undefined
   const { name, placement } = service
   if (ownership?.own === undefined) return { strays: [] }
   const { own, state: { samples } } = ownership
-  if (mayReplace(service, samples, machine, records)) return { strays: [] }
+  if (mayReplace(service, samples, machine, records)) return unbound(service, samples)
   const misplacement = misplacementOf(service, samples)
   if (placement === undefined || (misplacement !== undefined && misplacement.isAcceptable !== true)) {
     return { problem: misplacement && inWords(misplacement), strays: [] }
