@@ -65,9 +65,9 @@ it("has the types of those fields", () => {
   // @ts-expect-error A key must not be null.
   Table.schema(Loan, { key: "reader" })
   // @ts-expect-error A date is no key.
-  Table.schema(Loan, { key: "title", indexes: { since: "since" } })
+  expect(() => Table.schema(Loan, { key: "title", indexes: { since: "since" } })).toThrow(TypeError)
   // @ts-expect-error A time is a number.
-  Table.schema(Loan, { key: "title", due: "reader" })
+  expect(() => Table.schema(Loan, { key: "title", due: "reader" })).toThrow(TypeError)
 })
 
 class Book extends Schema.Class<Book>("Book")({ isbn: Schema.String }) {}
@@ -93,6 +93,30 @@ it.each<readonly [Schema.Top, object, RegExp]>([
   [Schema.String, { key: "length" }, /names "length", which is no field: use a function/],
 ])("%#: refuses a name that is no field", (row, options, why) => {
   expect(() => Table.schema(row, options as never)).toThrow(why)
+})
+
+const Visit = Schema.Struct({
+  id: Schema.String,
+  at: Schema.Date,
+  endedAt: Schema.optionalKey(Schema.NullOr(Schema.DateTimeUtc)),
+  place: Schema.Struct({ room: Schema.Int }),
+  note: Schema.Option(Schema.String),
+  cents: Schema.BigInt,
+  extra: Schema.Json,
+  either: Schema.Union([Schema.Date, Schema.Int]),
+})
+
+it.each(["at", "endedAt", "place", "note", "cents"])("refuses the field %s, which can never hold a key", (name) => {
+  expect(() => Table.schema(Visit, { key: "id", indexes: { own: ["id", name] } } as never))
+    .toThrow(`the index "own" names "${name}", which holds no string, number or boolean: use a function`)
+})
+
+it("refuses a due time in a field that holds no number, and takes fields that may fit", () => {
+  for (const name of ["id", "at"]) {
+    expect(() => Table.schema(Visit, { key: "id", dueDate: name } as never)).toThrow(`"${name}", which holds no number`)
+  }
+  const { indexes } = definedBy(Table.schema(Visit, { key: "id", indexes: { own: "extra" }, due: "either" } as never))
+  expect(indexes.map(({ name }) => name)).toEqual(["own", "due"])
 })
 
 const Line = Schema.Struct({ id: Schema.Int, net: Schema.Int, tax: Schema.Int })

@@ -155,6 +155,7 @@ export class Definition {
       throw new TypeError(`an index has no name; write "indexes" and "unique" like { email: "email" }`)
     }
     const ofIndex = (name: string, selector: Selector) => functionOf(selector, row, `the index "${name}"`)
+    const ofTime = (name: string, selector: Selector) => functionOf(selector, row, `the index "${name}"`, "time")
     const named = [
       ...Object.entries(indexes).map(([name, selector]) => indexOf(name, ofIndex(name, selector), false)),
       ...Object.entries(unique).map(([name, selector]) => indexOf(name, ofIndex(name, selector), true)),
@@ -173,7 +174,7 @@ export class Definition {
     this.keyCode = codeOf(ownKeyOf)
     this.keyFingerprint = ofText(this.keyCode.identity)
     const due = dueIndexes.flatMap((name) =>
-      options[name] === undefined ? [] : [dueIndexOf(name, ofIndex(name, options[name]))]
+      options[name] === undefined ? [] : [dueIndexOf(name, ofTime(name, options[name]))]
     )
     this.indexes = [...named, ...due]
     this.dueIndexes = dueIndexes.filter((name) => options[name] !== undefined)

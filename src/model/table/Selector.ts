@@ -7,7 +7,7 @@ import { Predicate, SchemaAST } from "effect"
 import { type Fields, hiddenReadsOf, pickedBy, withoutLayout } from "../../internal/functionText.ts"
 import { didYouMean } from "../../internal/options.ts"
 import { ofText } from "../hash.ts"
-import { fieldsOfClass } from "../storable/declarations.ts"
+import { fieldsOfClass, nameOf } from "../storable/declarations.ts"
 import type { Key, Part } from "./Key.ts"
 
 /** The fields of a row whose values have this type. */
@@ -97,6 +97,49 @@ export const checkFields = (fields: Fields, known: ReadonlyArray<string> | undef
   throw new TypeError(`${what} names "${unknown}", which is no field: ${cure}${didYouMean(unknown, known)}`)
 }
 
+/** The Schemas of the values, other than missing ones, that a field of a row may hold. */
+const valuesAt = (ast: SchemaAST.AST, name: string): ReadonlyArray<SchemaAST.AST> => {
+  if (SchemaAST.isUnion(ast)) return ast.types.flatMap((member) => valuesAt(member, name))
+  const struct = fieldsOfClass(ast) ?? ast
+  const field = SchemaAST.isObjects(struct) ? struct.propertySignatures.find((one) => one.name === name) : undefined
+  return field === undefined ? [] : presentIn(field.type)
+}
+
+const presentIn = (ast: SchemaAST.AST): ReadonlyArray<SchemaAST.AST> =>
+  SchemaAST.isUnion(ast)
+    ? ast.types.flatMap(presentIn)
+    : SchemaAST.isNull(ast) || SchemaAST.isUndefined(ast)
+    ? []
+    : [ast]
+
+/** Those of Effect's Schemas that people try as keys. */
+const ofObjects = /^effect\/schema\/(Date|DateTimeUtc|DateTimeZoned|Duration|BigDecimal|Option|URL)$/
+
+const isNoKey = (ast: SchemaAST.AST): boolean =>
+  SchemaAST.isObjects(ast) || SchemaAST.isBigInt(ast) || ofObjects.test(String(nameOf(ast)))
+
+/** What the fields of a selector must hold, and how to tell a Schema whose values never do. */
+const uses = {
+  key: { wanted: "string, number or boolean", isUnfit: isNoKey },
+  time: {
+    wanted: "number",
+    isUnfit: (ast: SchemaAST.AST): boolean => isNoKey(ast) || SchemaAST.isString(ast) || SchemaAST.isBoolean(ast),
+  },
+}
+
+type Use = keyof typeof uses
+
+/** Throws if a field can never hold what it is used for. Otherwise only the first write of such a row would show that. */
+const checkTypes = (fields: Fields, row: SchemaAST.AST, what: string, use: Use): void => {
+  const { isUnfit, wanted } = uses[use]
+  for (const name of [fields].flat()) {
+    const values = valuesAt(row, name)
+    if (values.length === 0 || !values.every(isUnfit)) continue
+    const cure = "use a function that returns one, as getTime() does for a Date"
+    throw new TypeError(`${what} names "${name}", which holds no ${wanted}: ${cure}`)
+  }
+}
+
 /** A row that has passed its Schema has the fields that `checkFields` has found there. */
 type Row = { readonly [name: string]: Part | null | undefined }
 
@@ -110,10 +153,11 @@ const picking = (fields: Fields): KeyOf<Row> =>
     return parts.every(Predicate.isNotNullish) ? parts as [Part, ...Array<Part>] : undefined
   }
 
-/** The function for a selector. Throws if it names a field that the rows lack. */
-export const functionOf = (selector: Selector, row: SchemaAST.AST, what: string): KeyOf<unknown> => {
+/** The function for a selector. Throws if it names a field that the rows lack, or one of another type. */
+export const functionOf = (selector: Selector, row: SchemaAST.AST, what: string, use: Use = "key"): KeyOf<unknown> => {
   if (typeof selector === "function") return selector
   checkFields(selector, namesIn(row), what)
+  checkTypes(selector, row, what, use)
   const fields = structuredClone(selector)
   const reads = [fields].flat()
   // An index that an earlier release has built with such a function stays valid.
