@@ -4,6 +4,7 @@
  * @module
  */
 import type { Schema } from "effect"
+import { checkOptions } from "../../../internal/options.ts"
 
 /** What all steps have. Never rename one, and keep it in its list. */
 export interface Step {
@@ -45,6 +46,12 @@ export interface Conversion<From extends Any, To extends Any, New = To["Type"]> 
 
 type Any = Schema.Codec<unknown, unknown>
 
+/** The service that lists a step checks their values. */
+const forms = { from: "any", to: "any", convert: "any" } as const
+
+const checkNames = (name: string, options: object, more: { readonly [name: string]: "any" }): void =>
+  checkOptions<object>(`the migration "${name}"`, options, { ...forms, ...more }, ["reverses"])
+
 /**
  * Converts each row of a table, in slices, while the cluster serves. A row must keep its key. `table` is "state" if the state
  * is the table, or a place such as "state.users". Calls wait for the indexes whose functions may read a field of `from` or `to`.
@@ -64,10 +71,14 @@ type Any = Schema.Codec<unknown, unknown>
  */
 export const rows = <From extends Any, To extends Any, const New extends To["Type"]>(
   name: string,
-  { convert, from, reverses, table, to }: Conversion<From, To, New> & Reversal & {
+  options: Conversion<From, To, New> & Reversal & {
     readonly table: "state" | `state.${string}`
   },
-): Migration => ({ name, table: String(table), from, to, convert, ...reverses !== undefined && { reverses } })
+): Migration => {
+  checkNames(name, options, { table: "any", reverses: "any" })
+  const { convert, from, reverses, table, to } = options
+  return { name, table: String(table), from, to, convert, ...reverses !== undefined && { reverses } }
+}
 
 /**
  * Converts the state in one step. It can rename or drop a table without reading its rows.
@@ -84,8 +95,12 @@ export const rows = <From extends Any, To extends Any, const New extends To["Typ
  */
 export const state = <From extends Any, To extends Any, const New extends To["Type"]>(
   name: string,
-  { convert, from, to }: Conversion<From, To, New>,
-): Migration => ({ name, table: undefined, from, to, convert })
+  options: Conversion<From, To, New>,
+): Migration => {
+  checkNames(name, options, {})
+  const { convert, from, to } = options
+  return { name, table: undefined, from, to, convert }
+}
 
 /**
  * Converts the payload of each message, timer or job that an earlier version has made, when its turn comes. List such steps in
@@ -108,5 +123,9 @@ export const state = <From extends Any, To extends Any, const New extends To["Ty
  */
 export const payload = <From extends Any, To extends Any, const New extends To["Type"]>(
   name: string,
-  { convert, from, reverses, to }: Conversion<From, To, New> & Reversal,
-): OfPayload => ({ _tag: "OfPayload", name, from, to, convert, reverses })
+  options: Conversion<From, To, New> & Reversal,
+): OfPayload => {
+  checkNames(name, options, { reverses: "any" })
+  const { convert, from, reverses, to } = options
+  return { _tag: "OfPayload", name, from, to, convert, reverses }
+}
