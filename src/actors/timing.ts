@@ -53,6 +53,7 @@ export const datesOf = (subject: "a message" | "a timer", timing: unknown, today
   const firstMs = at === undefined
     ? waitMs !== undefined && todayMs + waitMs
     : after === undefined && dateMsOf(subject, at)
-  if (firstMs === false) throw new TypeError(`${subject} needs one time; write ${example}`)
+  const orNone = subject === "a message" ? ". To send it now, pass no options" : ""
+  if (firstMs === false) throw new TypeError(`${subject} needs one time; write ${example}${orNone}`)
   return { dateMs: Math.ceil(firstMs), ...everyMs !== undefined && { everyMs } }
 }

@@ -20,10 +20,12 @@ import * as StoredCallers from "./StoredCallers.ts"
 
 type Decoder = Pick<JsonCodec<unknown>, "decode">
 
+const mismatch = "its payload does not match the Schema"
+
 const decodeWith = (codec: Decoder, json: Schema.Json): Result.Result<unknown, string> => {
   const decoded = codec.decode(json)
   if (Exit.isSuccess(decoded)) return Result.succeed(decoded.value)
-  return Result.fail(`its payload does not match the Schema: ${messageOf(Cause.squash(decoded.cause))}`)
+  return Result.fail(`${mismatch}: ${messageOf(Cause.squash(decoded.cause))}`)
 }
 
 const faultAmong = (read: Result.Result<unknown, string>): string | undefined =>
@@ -102,6 +104,9 @@ const timeFor = ({ migrationsOf }: Receivers, entry: Entry): ReadonlyArray<strin
 const cureOfCaller = 'You can also first discard them with "synod messages"'
 
 const cureOfPayload = (fault: string): string => {
+  if (!fault.startsWith(mismatch)) {
+    return 'Deploy a version that can run them, or first discard them with "synod messages"'
+  }
   const cure = 'Keep what reads them, convert them with Migration.payload, or first discard them with "synod messages"'
   if (fault.includes("excess property")) return `This version has dropped or renamed that field. ${cure}`
   return fault.includes("Missing key") ? `${cure}. If that field is new, make it optional` : cure
@@ -148,7 +153,7 @@ export const describeSteps = ({ migrationsOf }: Receivers, system: Channels): It
     }
   }
   return counts.entries().map(([subject, count]) =>
-    `note: ${subject} will convert ${counted(count, "waiting payload")}`
+    `note: ${subject} has ${counted(count, "waiting payload")} to convert`
   )
 }
 

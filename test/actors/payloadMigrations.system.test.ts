@@ -173,8 +173,8 @@ it("preflight passes waiting payloads through the steps, and counts them", () =>
     .toEqual(Array(3).fill(expect.stringContaining('fails the migration "cents"')))
   expect(findingsWith(toCents, toEuros).failures).toBeUndefined()
   expect(findingsWith(scaled("same", (amount) => amount)).notes?.map(({ text }) => text).sort()).toEqual([
-    'the migration "same" of Till.Charge will convert 1 waiting payload',
-    'the migration "same" of Till.Pay will convert 2 waiting payloads',
+    'the migration "same" of Till.Charge has 1 waiting payload to convert',
+    'the migration "same" of Till.Pay has 2 waiting payloads to convert',
   ])
   expect(findingsWith()).toEqual({})
 })

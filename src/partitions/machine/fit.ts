@@ -82,12 +82,13 @@ const isKnown = ({ exact, fingerprint }: Identity, sample: Sample): boolean => {
 /** The source of a declared key is the JSON of its fields. */
 const wasFunction = ({ source }: Sample): boolean => source !== undefined && !/^["[]/.test(source)
 
-const changed = ({ name, placement }: Placed, sample: Sample): string => {
+const changed = ({ name, placement }: Placed, sample: Sample, source: string | undefined): string => {
+  const declared = placement?.code === undefined && source !== undefined ? `, ${source}` : ""
   const areFunctions = wasFunction(sample) && placement?.code !== undefined
   const orHelper = areFunctions ? ", or changes a function or constant that it uses" : ""
   const andHelpers = wasFunction(sample) ? "to the earlier helpers, tables and compiler, and " : ""
   const earlier = sample.source === undefined ? "left out" : sample.source.replace(/ {2,}/g, " ")
-  return `this version gives "${name}" another partitionKey${orHelper}. After a split, that ` +
+  return `this version gives "${name}" another partitionKey${declared}${orHelper}. After a split, that ` +
     "can change only while nothing binds the earlier key; preflight and synod status name what does. " +
     `The data is kept: go back ${andHelpers}to the partitionKey that was ${earlier}`
 }
@@ -102,7 +103,7 @@ export const misplacementOf = (service: Placed, samples: Samples): Misplacement 
   }
   const sample = sampleOf(service, samples)
   if (sample === undefined) return undefined
-  const why = changed(service, sample)
+  const why = changed(service, sample, identity?.success.source)
   if (identity === undefined) return { why }
   const moved = sample.keys.find(([key, bucket]) => placement?.bucketOfKey(key) !== bucket)
   if (moved !== undefined) return { why, movedKey: moved[0] }

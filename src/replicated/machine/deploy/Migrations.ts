@@ -174,7 +174,7 @@ export class Migrations {
         begun.map((name) => `"${name}"`).join(", ")
       }`
       : `this version of service "${service}" is too old for its data, which has had the migration "${other}"; ` +
-        "start this node with a version that lists that migration"
+        "start this node with a version that lists that migration. To roll back, add a step that reverses it"
     return { why, isLasting: true }
   }
 
