@@ -44,6 +44,7 @@ export const casesAt = (effort: Effort): ReadonlyArray<Case> => {
     slow("due rows", "one actor", 60),
     brief("costly live query", { kind: "costly live query", runMs: 300, writes: true }),
     brief("flood of messages", { kind: "flooding", runMs: 1, ...once("messages"), spread: "fan-out", count: 4000 }),
+    brief("slow jobs", { kind: "many jobs", count: Math.floor(burstMs / 60), sleepMs: 500, runMs: 60 }),
     lasting("dying messages", { kind: "dying", runMs: 0, ...once("messages"), spread: "fan-out", count: 100 }),
     lasting("endless call", { kind: "endless", ...once("calls") }),
     lasting("endless message", { kind: "endless", ...once("messages") }),
