@@ -184,6 +184,8 @@ export class Ticker {
   }
 
   private fire(): void {
+    // A simulated node that was busy still runs the timers that have expired meanwhile.
+    if (this.isStopped) return
     this.armedMs = Infinity
     const { nowMs } = this.clock
     if (this.nextMs > nowMs) return this.arm()
