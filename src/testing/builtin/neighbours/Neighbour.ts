@@ -216,6 +216,9 @@ export interface Toll {
 /** The toll of a neighbour that may cost nothing. */
 export const noToll: Toll = { runMs: 0, onceMs: 0, jobMs: 0 }
 
+/** An attempt begins and ends in about so many steps, and may wait for a step of another attempt before each. */
+const stepsPerAttempt = 10
+
 /** What a neighbour may cost. */
 export const tollOf = (neighbour: Neighbour): Toll => {
   switch (neighbour.kind) {
@@ -231,7 +234,7 @@ export const tollOf = (neighbour: Neighbour): Toll => {
       return writes ? { ...noToll, runMs } : { ...noToll, onceMs: runMs }
     }
     case "many jobs":
-      return { ...noToll, runMs: neighbour.runMs, jobMs: neighbour.sleepMs + neighbour.runMs }
+      return { ...noToll, runMs: neighbour.runMs, jobMs: neighbour.sleepMs + stepsPerAttempt * neighbour.runMs }
     default:
       return noToll
   }
