@@ -18,7 +18,6 @@ import * as Channels from "./Channels.ts"
 import { Copies, hasMutableParts } from "./Copies.ts"
 import type { Address, Delivering, Enqueued, Message, Running } from "./Current.ts"
 import * as Deletions from "./deletion/Deletions.ts"
-import { checkLayout } from "./deletion/guards.ts"
 import { NewRows } from "./deletion/NewRows.ts"
 import { beginPurge } from "./deletion/purge.ts"
 import { movedTo } from "./grid.ts"
@@ -215,7 +214,6 @@ export class Turn implements Running {
   private newRowsOf(name: string): NewRows | undefined {
     const { deletion, state, type } = this
     if (deletion === undefined) return undefined
-    checkLayout(type, state, deletion)
     return new NewRows(type.renames().markOf(name), tableIn(state, name), deletion, state.system.deletions)
   }
 

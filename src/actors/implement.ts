@@ -18,7 +18,8 @@ import { queueOf } from "../services/stores/queue/ofActors.ts"
 import * as Admin from "./admin.ts"
 import { addressed, type Contract, contractOf } from "./contract.ts"
 import { Current } from "./Current.ts"
-import { describeMoved, guardRow } from "./deletion/guards.ts"
+import { afterPurges } from "./deletion/finish.ts"
+import { guardRow } from "./deletion/guards.ts"
 import type { AnyJob } from "./Job.ts"
 import { asReplayed, type Ended } from "./jobs/declared.ts"
 import * as Queues from "./jobs/queues.ts"
@@ -200,10 +201,10 @@ export const implement = (actor: Usable, definition: Definition): ReplicatedServ
       yield* Unreadable.describeCallerless(schemas, state.system)
       yield* Unreadable.describeLacking(schemas, state.system)
       yield* Unreadable.describeAside(receivers, state.system)
-      yield* describeMoved(type, state)
     },
     guardRow: (state: State, table: string, key: Table.Key) => guardRow(type, state, table, key),
-    ...{ migrations, open, provided, version },
+    migrations: afterPurges(migrations, contract.keys),
+    ...{ open, provided, version },
   }
   // The types of `Actor.implement` ensure handlers that match the procedures.
   return ReplicatedService.make(name, service as ReplicatedService.Definition<never, State, never>)

@@ -2,7 +2,7 @@
 import { expect, it } from "@effect/vitest"
 import { Effect, Random, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
-import { Actor, Migration, type ReplicatedService, Table } from "@synod/synod"
+import { Actor, Migration, Table } from "@synod/synod"
 import { TestCluster } from "@synod/synod/testing"
 import { mencius } from "@synod/synod/variants"
 import { Renames } from "../../src/actors/deletion/Renames.ts"
@@ -122,16 +122,6 @@ it("an operator cannot write a row that the purge would take", () => {
   expect(put(hall).value.outcome).toBe("inserted")
 })
 
-it("preflight fails a migration that moves new rows away from their marks, and passes any other", () => {
-  const { lines, ...rest } = midway().state
-  const migrations = [Migration.state("step", { from: Schema.Struct({}), to: Schema.Struct({}), convert: () => ({}) })]
-  const check = (next: ReplicatedService.Any, state: object) => [...compile(next).preflight!(state, new Map())]
-  expect(check(room([], { migrations }), { ...rest, lines })).toEqual([])
-  expect(check(room([], { migrations, tables: { posts: Lines } }), { ...rest, posts: lines })).toEqual([
-    expect.stringContaining('moves the rows of the table "lines"'),
-  ])
-})
-
 const Shared = Table.schema(Schema.Struct({ actor: Schema.Unknown }), { key: () => 0 })
 const tablesOf = (...names: Array<string>) => Schema.Struct(Object.fromEntries(names.map((name) => [name, Shared])))
 const moving = (name: string, inputs: Array<string>, outputs: Record<string, string>) =>
@@ -150,7 +140,6 @@ it("a table keeps its name in marks through renames and swaps, and a new one wit
   ])
   const names = ["a", "b", "c", "d", "e", "f"]
   expect(names.map((name) => renames.markOf(name))).toEqual(["a after rename", "c", "a", "d after drop", "e", "f"])
-  expect(names.filter((name) => renames.isDropped(name))).toEqual(["d"])
 })
 
 inCluster("a handler can delete a large actor and begin again, with rows and timers of the old names", function* () {
@@ -248,3 +237,47 @@ inCluster("the new rows of a deleted actor outlast a migration that renames thei
   expect(yield* shelf.Ids()).toEqual([5, 19_998, 19_999])
   expect(yield* Effect.delay(shelf.Ids(), "10 seconds")).toEqual([5, 19_998, 19_999])
 }, { services: [shelves("books", [])] })
+
+const remaking = (table: "books" | "items", change: (row: { actor: string; id: number }) => typeof row) =>
+  Migration.state("remake", {
+    from: Schema.Struct({ [table]: Stored }),
+    to: Schema.Struct({ [table]: Stored }),
+    convert: (old) => ({ [table]: Table.fromIterable(Stored, Array.from(old[table]!, change)) }),
+  })
+
+/** Deploys these steps while the old rows of "big" are being removed. It has two new rows. */
+const deployDuringPurge = Effect.fnUntraced(function* (table: "books" | "items", ...steps: Array<Migration.Migration>) {
+  const shelf = yield* Shelf.client
+  yield* shelf("other").Put({ ids: [1], isAnew: false })
+  yield* shelf("big").Put({ ids: [...Array(4000).keys()], isAnew: false })
+  yield* shelf("big").Put({ ids: [0, 3999], isAnew: true })
+  yield* (yield* TestCluster).deploy([shelves(table, steps)])
+  return (key: string) => Effect.delay(shelf(key).Ids(), "5 seconds")
+})
+
+for (const [when, table, earlier] of [["", "books", []], [" after a rename", "items", [rename]]] as const) {
+  inCluster(`the new rows of a deleted actor outlast a migration that changes their keys${when}`, function* () {
+    const idsOf = yield* deployDuringPurge(table, ...earlier, remaking(table, (row) => ({ ...row, id: 2 * row.id })))
+    expect([yield* idsOf("big"), yield* idsOf("other")]).toEqual([[0, 7998], [2]])
+  }, { services: [shelves("books", [])] })
+}
+
+inCluster("a migration that renames actors does not bring back the rows of a deleted one", function* () {
+  const idsOf = yield* deployDuringPurge(
+    "books",
+    remaking("books", (row) => ({ ...row, actor: row.actor.toUpperCase() })),
+  )
+  expect(yield* idsOf("BIG")).toEqual([0, 3999])
+}, { services: [shelves("books", [])] })
+
+inCluster("a migration during a purge ends the old timers of a deleted actor, and keeps its new one", function* () {
+  yield* run(function* (room) {
+    for (const at of Array(3000).keys()) yield* room.timer(`${at}`, { after: "10 seconds" }).Run(tell("old"))
+  })
+  yield* run((room) => Effect.andThen(room.delete, room.timer("2999", { after: "10 seconds" }).Run(tell("new"))))
+  const [from, to] = [Schema.Struct({}), Schema.Struct({ lines: Actor.storedTable(F.Room, Lines) })]
+  const step = Migration.state("anew", { from, to, convert: () => ({ lines: Table.empty(to.fields.lines) }) })
+  yield* (yield* TestCluster).deploy([room([], { migrations: [step] }), F.inbox()])
+  yield* Effect.sleep("15 seconds")
+  expect([yield* F.textsOf("ann"), yield* F.entries]).toEqual([["new"], []])
+})

@@ -16,7 +16,7 @@ interface Moves {
 }
 
 /** Runs a step on stand-ins for its tables. Returns `undefined` unless it only renames and drops them. */
-const movesOf = ({ convert, from: { ast } }: Migration): Moves | undefined => {
+export const movesOf = ({ convert, from: { ast } }: Migration): Moves | undefined => {
   if (!SchemaAST.isObjects(ast)) return undefined
   const inputs = ast.propertySignatures.map(({ name }) => String(name))
   const old = Record.fromIterableWith(inputs, (name) => [name, {}])
@@ -32,7 +32,6 @@ const movesOf = ({ convert, from: { ast } }: Migration): Moves | undefined => {
 export class Renames {
   /** The names in marks, where they differ from those of the tables. */
   private readonly inMarks = new Map<string, string>()
-  private readonly dropped = new Set<string>()
 
   constructor(steps: ReadonlyArray<Migration>) {
     for (const step of steps) {
@@ -46,18 +45,10 @@ export class Renames {
     return this.inMarks.get(table) ?? table
   }
 
-  /** Whether the table with this name in marks has gone, with all its rows. */
-  isDropped(name: string): boolean {
-    return this.dropped.has(name)
-  }
-
   private follow(step: string, { inputs, sources }: Moves): void {
     const kept = Record.map(sources, (source) => this.markOf(source))
-    for (const input of inputs) {
-      if (!Object.values(sources).includes(input)) this.dropped.add(this.markOf(input))
-      // A later table with this name is another one.
-      this.inMarks.set(input, `${input} after ${step}`)
-    }
+    // A later table with such a name is another one.
+    for (const input of inputs) this.inMarks.set(input, `${input} after ${step}`)
     for (const [table, name] of Object.entries(kept)) this.inMarks.set(table, name)
   }
 }

@@ -17,7 +17,6 @@ import { type Entry, joinedMsOf, type Outbox } from "../Outbox.ts"
 import { isReplayed } from "../replayed.ts"
 import { type State, tableIn, type Type, withSystem, withTable } from "../Type.ts"
 import * as Deletions from "./Deletions.ts"
-import { checkLayout } from "./guards.ts"
 
 type Deletion = Deletions.Deletion
 
@@ -57,18 +56,23 @@ class Step {
   }
 }
 
+/** Whether an entry that is set aside is the failure of an old timer. A new timer may have the name of one that has failed. */
+export const isOldFailure = (
+  entry: Entry,
+  { sinceMs = -Infinity }: Deletion,
+  isOld: (timer: string) => boolean,
+): boolean => entry.wasTimer === true && (isOld(entry.lane) || joinedMsOf(entry) <= sinceMs)
+
 const withoutTimers = ({ system }: State, deletion: Deletion, step: Step, call: Call): Outbox => {
-  const { actor, sinceMs = -Infinity } = deletion
+  const { actor } = deletion
   const isOld = (name: string) => !Table.has(system.deletions, Deletions.markOf(deletion, Deletions.timers, name))
   const outbox = step.clear("system.timers", system.outbox, [actor, "timer"], ([, , name]) => isOld(name))
   if (isReplayed(call)) return outbox
-  // A new timer may have the name of one that has failed.
-  const isOldFailure = (entry: Entry) => entry.wasTimer === true && (isOld(entry.lane) || joinedMsOf(entry) <= sinceMs)
   return step.clear(
     "system.failed",
     outbox,
     [actor, "failed"],
-    (key) => Option.exists(Table.get(outbox, key), isOldFailure),
+    (key) => Option.exists(Table.get(outbox, key), (entry) => isOldFailure(entry, deletion, isOld)),
   )
 }
 
@@ -96,10 +100,7 @@ const checkTables = ({ hiddenTables }: Call): void => {
 export const purge = (type: Type, before: State, deletion: Deletion, nowMs: number, call: Call): State => {
   const { actor, generation = 0, isCleared = false, sinceMs } = deletion
   const { layout } = type
-  if (!isReplayed(call) && !isCleared) {
-    checkTables(call)
-    checkLayout(type, before, deletion)
-  }
+  if (!isReplayed(call) && !isCleared) checkTables(call)
   const step = new Step(deletion.layout === layout ? deletion : {}, call)
   const state = isCleared ? before : withoutOld(type, before, deletion, step, call)
   const cleared = !step.portion.isFull && { isCleared: true } as const

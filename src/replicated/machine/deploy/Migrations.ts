@@ -9,7 +9,7 @@ import { didYouMean } from "../../../internal/options.ts"
 import { NotStorable } from "../../../model/storable/freeze.ts"
 import * as Storable from "../../../model/storable/Storable.ts"
 import { isNote } from "../../../model/table/Definition.ts"
-import { Rows, type Stored, type StoredFields } from "../../../model/table/Rows.ts"
+import { type Row, Rows, type Stored, type StoredFields } from "../../../model/table/Rows.ts"
 import { type Context, faultOf } from "../codec/Codec.ts"
 import { Codecs } from "../codec/Codecs.ts"
 import type { FieldNames } from "../codec/Placement.ts"
@@ -21,6 +21,14 @@ import type { Migration } from "./Migration.ts"
 import { fieldsChangedBy, problemWithReversal, remainderWithout, shareFields, withoutPairs } from "./reversals.ts"
 
 type Convert = (stored: Stored) => Stored
+
+/** A step of the state, for which the library behind a service first brings its own data into order. */
+export interface Prepared extends Migration {
+  /** It calls `onRead` with each row that it reads. */
+  readonly prepare: (stored: Stored, onRead: (row: Row) => void) => Stored
+}
+
+const isPrepared = (step: Migration): step is Prepared => "prepare" in step
 
 /** Codecs run only the checks that belong to a transformation. A round trip, as for a state, would ask too much of `from`. */
 const checkerOf = (from: Migration["from"]): (value: unknown) => unknown => {
@@ -204,7 +212,10 @@ export class Migrations {
   /** Runs a migration of the state, or marks the rows of a table for theirs. Throws if it does not fit the data. */
   begin(step: Migration, stored: Stored, onLoad: Context["onLoad"]): Stored {
     const { name, table } = step
-    if (table === undefined) return this.convertState(step, withEmptyTables(stored, step, this.placesAt(step)), onLoad)
+    if (table === undefined) {
+      const prepared = isPrepared(step) ? step.prepare(stored, (row) => onLoad?.(row)) : stored
+      return this.convertState(step, withEmptyTables(prepared, step, this.placesAt(step)), onLoad)
+    }
     const path = pathTo(stored, table.split(".").slice(1))
     const rows = Storable.partAt(stored, path)
     // A table that no version has stored yet has no old rows.
