@@ -70,7 +70,7 @@ const clusterOf = Effect.fnUntraced(
       Array.from(nodes, (node) => [node, found(node, nodes, { services: [first], ...common })]),
     )
     const cluster = yield* machines(programs)
-    const install = (node: string, ...services: Array<typeof First>) =>
+    const install = (node: string, ...services: Array<ReplicatedService.Any>) =>
       programs[node] = founder(node, nodes, { services, ...common })
     const deploy = (service: typeof First, which: string = nodes) =>
       Effect.forEach(which, (node) => (install(node, service), cluster.restart(node)))
@@ -218,6 +218,26 @@ test("with all-but-one, a migration begins while the last old node is down, but 
   expect([(yield* status("a")).unserved, (yield* status("b")).unserved]).toEqual([["Shop"], []])
   yield* deploy(Doubled, "b")
   expect((yield* All()).map(({ cents }) => cents)).toEqual([2 * 499])
+})
+
+const counter = (migrations: ReadonlyArray<Migration.Migration> = []) =>
+  ReplicatedService.make("Counter", {
+    ...{ rpcs: RpcGroup.make(Rpc.make("Add", { success: Schema.Int })), state: Schema.Int, initial: 0, migrations },
+    handlers: { Add: (count) => Effect.succeed([count + 1, count + 1]) },
+  })
+
+test("with all-but-one, no migration begins early while another service needs the last old node", function* () {
+  const { All, context, install, Place, restart, site } = yield* clusterOf(First, { migrationsAwait: "all-but-one" })
+  const deploy = (nodes: string, ...services: Array<ReplicatedService.Any>) =>
+    Effect.forEach(nodes, (node) => (install(node, ...services), restart(node)))
+  const { Add } = yield* Effect.provide(counter().client, context)
+  const tenfold = counter([Migration.state("tenfold", { from: Schema.Int, to: Schema.Int, convert: (n) => 10 * n })])
+  yield* deploy("abc", First, counter())
+  yield* Effect.all([Place({ name: "a" }), Add(), deploy("ab", Doubled, tenfold), site.crash(id("c"))])
+  yield* Effect.andThen(Effect.sleep("10 seconds"), deploy("c", First, counter()))
+  expect([yield* Add(), (yield* All())[0]?.cents]).toEqual([2, 499])
+  yield* deploy("c", Doubled, tenfold)
+  expect([yield* Add(), (yield* All())[0]?.cents]).toEqual([21, 2 * 499])
 })
 
 test("the status shows how far a migration has come, and it goes on after a crash of all nodes", function* () {

@@ -115,7 +115,7 @@ const commonServicesOf = ({ core, options: { host, services }, viewRequests }: P
 
 /** What a leader needs to know of a deploy. */
 const deployOf = (services: CommonServices) => ({
-  isCommon: (service: string, migration: string) => services.mayBegin(service, migration),
+  isCommon: (...asked: Parameters<CommonServices["mayBegin"]>) => services.mayBegin(...asked),
   isDeploying: () => services.isDeploying,
   expectsMigration: (service: string) => services.isOutdated(service),
 })

@@ -79,7 +79,8 @@ class OtherKey extends NotStorable {
   readonly own: Key
 
   constructor(own: Key, stored: Key) {
-    const cure = `only a Migration.state can change the "key" of a table`
+    const cure =
+      `only a Migration.state can change the "key" of a table, and its "to" needs the same "key" as the program`
     super(`would have the key ${JSON.stringify(own)}, but a row keeps its key (${cure})`, [stored])
     this.own = own
   }

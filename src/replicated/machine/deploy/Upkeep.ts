@@ -142,8 +142,8 @@ class Backfill {
 const withTable = (state: StoredState, path: ReadonlyArray<string>, rows: Rows): StoredState =>
   state.withData({ stored: withPart(state.stored, path, rows), migrations: state.migrations })
 
-/** Whether enough members run a version of a service that has this migration. */
-export type IsCommon = (service: string, migration: string) => boolean
+/** Whether enough members run a version of a service that has this migration. `waiting` are all services that await one. */
+export type IsCommon = (service: string, migration: string, waiting: ReadonlyArray<string>) => boolean
 
 /** Indexes of a table that have other keys than this program gives, although a sample did not show that. */
 export interface Suspect {
@@ -239,11 +239,13 @@ export class Upkeep {
   }
 
   private nextMigration(isCommon: IsCommon): Task | undefined {
-    for (const service of this.open.keys()) {
-      if (this.isSuspended(service) || !awaitsMigration(service)) continue
+    const waiting = this.open.keys().filter((service) => !this.isSuspended(service) && awaitsMigration(service))
+      .toArray()
+    const names = waiting.map(({ service }) => service.name)
+    for (const service of waiting) {
       const { pending } = storedStateOf(service)
       const { name } = service.service
-      if (!pending.every((migration) => isCommon(name, migration.name))) continue
+      if (!pending.every((migration) => isCommon(name, migration.name, names))) continue
       if (this.transactions.holdUp(name, pending)) continue
       const mayBeLong = pending.some(({ table }) => table === undefined)
       const { permits, room } = this.resources.allowance

@@ -183,10 +183,12 @@ export class CommonServices {
 
   /**
    * Whether enough members have a migration of this node's for it to begin. Those that have it must be a majority, and a member
-   * whose Synod may be unable to follow it is never left out.
+   * whose Synod may be unable to follow it is never left out. Nor is one that another of the `waiting` services still needs: no node
+   * could then serve both.
    */
-  mayBegin(service: string, migration: string): boolean {
-    const mayLeaveOneOut = this.with.migratesEarly === true && this.others.length > 1 && !this.movesTables(service)
+  mayBegin(service: string, migration: string, waiting: ReadonlyArray<string>): boolean {
+    const mayLeaveOneOut = this.with.migratesEarly === true && this.others.length > 1 &&
+      !waiting.some((name) => this.movesTables(name))
     return this.lacking(service, migration).length <= (mayLeaveOneOut ? 1 : 0)
   }
 
