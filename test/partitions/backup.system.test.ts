@@ -4,6 +4,7 @@ import process from "node:process"
 import { Effect, Fiber, Latch, Result } from "effect"
 import { expect } from "vitest"
 import { Transaction } from "@synod/synod"
+import { resume as resumeAll } from "../../src/partitions/operator/resume.ts"
 import { each } from "../../src/partitions/client/each.ts"
 import * as Rows from "../../src/partitions/client/Rows.ts"
 import { placementOf } from "../../src/replicated/machine/service/Placement.ts"
@@ -118,16 +119,41 @@ scenario("two backups with a transaction between them are noticed, although no m
   expect((yield* resume([yield* restore(late, 0), yield* restore(early, 1)])).err).toContain("of different moments")
 })
 
-scenario("orders about a transaction reach the partition that has replaced its home", function* () {
+/** Leaves a transaction open in partition 0, and restores its home from an earlier backup. */
+const restoreHome = Effect.gen(function* () {
   const [[zero, one], set, isOpen] = [yield* startTwo, newPath(), yield* Latch.make()]
   yield* succeed("backup", set, ...zero.flags)
   const calls = Effect.forEach([third, second], (key) => one.purse(key).Add({ amount: 7 }))
   const endless = Transaction.run(Effect.all([calls, isOpen.open, Effect.never]))
   yield* Effect.forkScoped(Effect.provide(endless, one.context))
   yield* Effect.andThen(isOpen.await, one.stop)
-  expect((yield* resume([zero, yield* restore(set, 1)], "--accept-loss")).code).toBe(0)
+  return [zero, yield* restore(set, 1)] as const
+})
+
+scenario("orders about a transaction reach the partition that has replaced its home", function* () {
+  const [zero, restored] = yield* restoreHome
+  yield* resumeAll([zero.client, restored.client], true)
   const listed = succeed("transactions", "--json", "--partition", "0", ...zero.flags)
   expect(yield* until(listed, (text) => /no longer knows|does not list/.test(text))).toContain("no longer knows")
+})
+
+scenario("resume aborts a transaction whose restored home has no commit, so its actors serve again", function* () {
+  const [zero, restored] = yield* restoreHome
+  expect((yield* resume([zero, restored], "--accept-loss")).out).toContain("Ended 1 transaction")
+  expect(yield* zero.purse(second).Add({ amount: 1 }).pipe(Effect.andThen(zero.purse(second).Balance()))).toBe(1)
+  expect((yield* resume([zero, restored], "--accept-loss")).out).not.toContain("Ended")
+})
+
+scenario("resume commits the part of a transaction whose restored home has its commit", function* () {
+  const [zero, one] = yield* startTwo
+  const calls = Effect.forEach([third, second], (key) => one.purse(key).Add({ amount: 7 }))
+  yield* Effect.forkScoped(Effect.provide(Transaction.run(Effect.andThen(calls, zero.stop)), one.context))
+  yield* until(Effect.provide(Transaction.list, one.newClient), ([listed]) => listed?.state === "committed")
+  yield* one.stop
+  const both = [yield* restore(zero.directory, 0), yield* restore(one.directory, 1)] as const
+  expect((yield* resume(both, "--accept-loss")).code).toBe(0)
+  expect(yield* Effect.forEach([third, second], (key) => both[0].purse(key).Balance())).toEqual([7, 7])
+  expect(yield* Effect.forEach(both, ({ context }) => Effect.provide(Transaction.list, context))).toEqual([[], []])
 })
 
 /** Waits until `synod partitions` shows a state, which must make it exit with 1. */

@@ -75,6 +75,7 @@ export const start = Effect.fnUntraced(function* (
   return {
     address,
     port,
+    directory: settings.directory,
     client,
     context,
     purse,

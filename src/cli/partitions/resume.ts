@@ -4,8 +4,10 @@
  * @module
  */
 import { Array as Arr, Context, Effect, Layer, Result } from "effect"
+import { counted } from "../../internal/counted.ts"
 import * as Identity from "../../model/Identity.ts"
 import { PartitionRefused } from "../../partitions/contract.ts"
+import { endOrphans } from "../../partitions/operator/orphans.ts"
 import { lossInWords, resume } from "../../partitions/operator/resume.ts"
 import { answersOf } from "../../partitions/operator/survey.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
@@ -37,9 +39,19 @@ const connectToOne = Effect.fnUntraced(function* (access: Cluster.ClusterAccess)
   })
 })
 
+const notesOn = (ended: ReadonlyArray<string>): ReadonlyArray<string> =>
+  ended.length === 0 ? [] : [
+    `Ended ${counted(ended.length, "transaction")} that the restore had cut, as the restored data says: ${
+      ended.join(", ")
+    }`,
+  ]
+
 /** Takes the access to each partition. */
 export const resumeAt = Effect.fnUntraced(function* (all: ReadonlyArray<Cluster.ClusterAccess>, acceptsLoss: boolean) {
-  const done = yield* resume(yield* Effect.forEach(all, connectToOne, { concurrency: "unbounded" }), acceptsLoss)
+  const clients = yield* Effect.forEach(all, connectToOne, { concurrency: "unbounded" })
+  const resumed = yield* resume(clients, acceptsLoss)
+  const ended = acceptsLoss ? yield* endOrphans(clients) : []
+  const done = { ...resumed, notes: [...resumed.notes, ...notesOn(ended)] }
   const loss = done.lost + done.repeated === 0 ? "" : `. ${lossInWords(done)}`
   const serving = done.partitions === 1
     ? "This cluster is the only partition, and serves"
