@@ -179,7 +179,10 @@ export const dismissWhenCutOff = (
   after: Timers["after"],
   onConfirmed: () => void,
 ): () => void => {
+  let isStopped = false
   const confirm = (): void => {
+    // A simulated node that was busy still runs the timers that have expired meanwhile.
+    if (isStopped) return
     let isInDoubt = all.some(({ isEmpty }) => !isEmpty)
     cancel = after(confirmMs, () => {
       if (isInDoubt) { for (const some of all) some.dismiss("it cannot confirm that it is up to date") }
@@ -192,5 +195,8 @@ export const dismissWhenCutOff = (
     if (isInDoubt) reads.whenCurrent({ onCurrent, onRefused: () => {} })
   }
   let cancel = after(confirmMs, confirm)
-  return () => cancel()
+  return () => {
+    isStopped = true
+    cancel()
+  }
 }
