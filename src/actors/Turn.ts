@@ -212,9 +212,9 @@ export class Turn implements Running {
 
   /** What the handler sees of a table that still has rows from before a deletion. */
   private newRowsOf(name: string): NewRows | undefined {
-    const { deletion, state, type } = this
+    const { deletion, state } = this
     if (deletion === undefined) return undefined
-    return new NewRows(type.renames().markOf(name), tableIn(state, name), deletion, state.system.deletions)
+    return new NewRows(name, tableIn(state, name), deletion, state.system.deletions)
   }
 
   /** Keeps a new row or timer from a purge that is under way. */

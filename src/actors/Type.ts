@@ -5,7 +5,6 @@
  */
 import { type Context, Effect, Option, Record, Schema } from "effect"
 import type { Fields } from "../internal/functionText.ts"
-import { once } from "../internal/memoize.ts"
 import { violated } from "../internal/invariant.ts"
 import { messageOf } from "../internal/messageOf.ts"
 import type { ActorKey, ActorKeys } from "../model/ActorKey.ts"
@@ -24,7 +23,6 @@ import { resultProcedureOf } from "./admin.ts"
 import * as Channels from "./Channels.ts"
 import type { Contract } from "./contract.ts"
 import { Deletions } from "./deletion/Deletions.ts"
-import { Renames } from "./deletion/Renames.ts"
 import { isReplayed } from "./replayed.ts"
 import * as StoredCallers from "./StoredCallers.ts"
 import { migrationsOfJob, migrationsOfResults, type Worker } from "./jobs/Work.ts"
@@ -91,10 +89,6 @@ export class Type {
   readonly states: Wrapping
   readonly initial: unknown
   readonly tables: Readonly<Record<string, Shared>>
-  /** How many of its migrations may have moved rows to another table or key. */
-  readonly layout: number
-  /** This runs the author's code, so call it only within a time limit. */
-  readonly renames: () => Renames
   /** Older versions of Synod would purge a deleted actor's new rows too. With this in `system.key`, they refuse the state. */
   readonly keyWithMarks: string
   readonly schema: Schema.Codec<State, unknown>
@@ -113,7 +107,7 @@ export class Type {
     awaited: Iterable<string>,
   ) {
     const { keys, name } = this.contract = contract
-    const { indexes = {}, migrations = [], provided = {}, state = Schema.Struct({}), tables = {} } = storage
+    const { indexes = {}, provided = {}, state = Schema.Struct({}), tables = {} } = storage
     const refuse = (problem: string) => new TypeError(`the actor "${name}": ${problem}`)
     const taken = takenNames.find((table) => Object.hasOwn(tables, table))
     if (taken !== undefined) throw refuse(`a table cannot be named "${taken}"; give it another name`)
@@ -123,9 +117,6 @@ export class Type {
     this.ofResults = new Map(
       jobs.entries().map(([job, one]) => [resultProcedureOf(job), migrationsOfResults(one)]),
     )
-    const ofState = migrations.filter((step) => step?.table === undefined)
-    this.layout = ofState.length
-    this.renames = once(() => new Renames(ofState))
     this.keyWithMarks = withMarks(keys.shape)
     this.awaited = new Set(awaited)
     this.states = wrappingOf(keys, state, `the state of the actor "${name}"`)

@@ -5,7 +5,6 @@ import { Rpc, RpcGroup } from "effect/rpc"
 import { Actor, Migration, Table } from "@synod/synod"
 import { TestCluster } from "@synod/synod/testing"
 import { mencius } from "@synod/synod/variants"
-import { Renames } from "../../src/actors/deletion/Renames.ts"
 import type { State } from "../../src/actors/Type.ts"
 import { LeaderEvaluator } from "../../src/replicated/machine/LeaderEvaluator.ts"
 import { compile } from "../../src/replicated/machine/service/Procedure.ts"
@@ -120,26 +119,6 @@ it("an operator cannot write a row that the purge would take", () => {
   expect(put({ ...hall, name: "attic" })._tag).toBe("Success")
   leader.purge(256)
   expect(put(hall).value.outcome).toBe("inserted")
-})
-
-const Shared = Table.schema(Schema.Struct({ actor: Schema.Unknown }), { key: () => 0 })
-const tablesOf = (...names: Array<string>) => Schema.Struct(Object.fromEntries(names.map((name) => [name, Shared])))
-const moving = (name: string, inputs: Array<string>, outputs: Record<string, string>) =>
-  Migration.state(name, {
-    from: tablesOf(...inputs),
-    to: tablesOf(...Object.keys(outputs)),
-    convert: (old) => Object.fromEntries(Object.entries(outputs).map(([to, from]) => [to, old[from]!])),
-  })
-
-it("a table keeps its name in marks through renames and swaps, and a new one with its old name does not share that", () => {
-  const renames = new Renames([
-    moving("rename", ["a"], { b: "a" }),
-    moving("swap", ["b", "c"], { b: "c", c: "b" }),
-    moving("drop", ["d"], {}),
-    moving("copy", ["e"], { f: "e", g: "e" }),
-  ])
-  const names = ["a", "b", "c", "d", "e", "f"]
-  expect(names.map((name) => renames.markOf(name))).toEqual(["a after rename", "c", "a", "d after drop", "e", "f"])
 })
 
 inCluster("a handler can delete a large actor and begin again, with rows and timers of the old names", function* () {
@@ -261,6 +240,15 @@ for (const [when, table, earlier] of [["", "books", []], [" after a rename", "it
     expect([yield* idsOf("big"), yield* idsOf("other")]).toEqual([[0, 7998], [2]])
   }, { services: [shelves("books", [])] })
 }
+
+inCluster("they also outlast a migration that folds over their table, and so may return it unchanged", function* () {
+  const books = Schema.Struct({ books: Stored })
+  const doubled = (table: typeof Stored.Type, row: { actor: string; id: number }) =>
+    Table.set(Table.remove(table, [row.actor, row.id]), { ...row, id: row.id + 10_000 })
+  const convert = (old: typeof books.Type) => ({ books: Array.from(old.books).reduce(doubled, old.books) })
+  const idsOf = yield* deployDuringPurge("books", Migration.state("fold", { from: books, to: books, convert }))
+  expect(yield* idsOf("big")).toEqual([10_000, 13_999])
+}, { services: [shelves("books", [])] })
 
 inCluster("a migration that renames actors does not bring back the rows of a deleted one", function* () {
   const idsOf = yield* deployDuringPurge(

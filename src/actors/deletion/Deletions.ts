@@ -22,8 +22,6 @@ export const Deletion = Schema.Struct({
   sinceMs: Schema.optionalKey(Schema.Finite),
   /** The last key that the purge has seen in each place, or `null` where it is done. */
   after: Schema.optionalKey(Schema.Record(Schema.String, Schema.NullOr(Key))),
-  /** See `Type.layout`. Those keys and the marks belong to this layout. */
-  layout: Schema.optionalKey(Schema.Natural),
   /** Whether only marks are left to remove. */
   isCleared: Schema.optionalKey(Schema.Literal(true)),
 })

@@ -1,6 +1,6 @@
 /**
- * Ends all purges before a migration that makes rows of its own. The step would take a deleted actor's old rows for live ones. And
- * the rows that it makes have no marks, so the purge would take those for old ones.
+ * Ends all purges before a migration of the state. The step would take a deleted actor's old rows for live ones. And the rows that it
+ * makes or moves have no marks, so the purge would take those for old ones.
  *
  * The tables do not fit the program's Schemas before the step, so this works on the stored data.
  *
@@ -19,7 +19,6 @@ import { isRows, withPart } from "../../replicated/machine/stored/Stored.ts"
 import { Entry } from "../Outbox.ts"
 import { Deletion, markOf, timers } from "./Deletions.ts"
 import { isOldFailure } from "./purge.ts"
-import { movesOf, Renames } from "./Renames.ts"
 
 type Path = ReadonlyArray<string>
 type OnRead = (row: Row) => void
@@ -63,7 +62,7 @@ class Remover {
     if (rest.size < rows.size) this.stored = withPart(this.stored, path, rest)
   }
 
-  removeOld(deletion: Deletion, keys: ActorKeys, renames: Renames): void {
+  removeOld(deletion: Deletion, keys: ActorKeys): void {
     const { actor } = deletion
     const marks = tableAt(this.stored, deletionsPath)
     const isOld = (table: string, key: Key) => marks.get(markOf(deletion, table, key)) === undefined
@@ -73,7 +72,7 @@ class Remover {
     this.remove(outboxPath, [actor, "failed"], (_, row) => isOldFailure(entryOf(row), deletion, isOldTimer))
     for (const { path, path: [name] } of tablesWithin(this.stored).toArray()) {
       if (name === undefined || name === "actors" || name === "system") continue
-      this.remove(path, keys.partsOf(JSON.parse(actor)), (key) => isOld(renames.markOf(name), key))
+      this.remove(path, keys.partsOf(JSON.parse(actor)), (key) => isOld(name, key))
     }
   }
 
@@ -86,20 +85,18 @@ class Remover {
   }
 }
 
-/** The steps of a type of actor, each of which ends the purges first if it must. Marks can follow one that only renames or drops tables. */
-export const afterPurges = (steps: ReadonlyArray<Migration>, keys: ActorKeys): ReadonlyArray<Migration> =>
-  steps.map((step, at): Migration | Prepared => {
-    const prepare = (stored: Stored, onRead: OnRead): Stored => {
-      const deletions = deletionsIn(stored)
-      if (deletions.length === 0 || movesOf(step) !== undefined) return stored
-      const renames = new Renames(steps.slice(0, at).filter(({ table }) => table === undefined))
-      const remover = new Remover(stored, onRead)
-      for (const deletion of deletions) {
-        if (deletion.isCleared !== true) remover.removeOld(deletion, keys, renames)
-        remover.forget(deletion)
-      }
-      return remover.stored
-    }
-    // The service refuses what is no step, and says why.
-    return Predicate.isObject(step) && step.table === undefined ? { ...step, prepare } : step
-  })
+const withoutPurges = (stored: Stored, keys: ActorKeys, onRead: OnRead): Stored => {
+  const remover = new Remover(stored, onRead)
+  for (const deletion of deletionsIn(stored)) {
+    if (deletion.isCleared !== true) remover.removeOld(deletion, keys)
+    remover.forget(deletion)
+  }
+  return remover.stored
+}
+
+/** Makes each step of the state end the purges first. */
+export const afterPurges = (steps: ReadonlyArray<Migration>, keys: ActorKeys): ReadonlyArray<Migration> => {
+  const prepare: Prepared["prepare"] = (stored, onRead) => withoutPurges(stored, keys, onRead)
+  // The service refuses what is no step, and says why.
+  return steps.map((step) => Predicate.isObject(step) && step.table === undefined ? { ...step, prepare } : step)
+}

@@ -80,8 +80,7 @@ const withoutOld = (type: Type, before: State, deletion: Deletion, step: Step, c
   const parts = type.contract.keys.partsOf(JSON.parse(deletion.actor))
   let state = withSystem(before, { outbox: withoutTimers(before, deletion, step, call) })
   for (const name of Object.keys(type.tables).sort()) {
-    const inMarks = type.renames().markOf(name)
-    const isOld = (key: Table.Key) => !Table.has(before.system.deletions, Deletions.markOf(deletion, inMarks, key))
+    const isOld = (key: Table.Key) => !Table.has(before.system.deletions, Deletions.markOf(deletion, name, key))
     state = withTable(state, name, step.clear(`state.${name}`, tableIn(state, name), parts, isOld))
   }
   return state
@@ -99,9 +98,8 @@ const checkTables = ({ hiddenTables }: Call): void => {
 /** Takes a step. If that leaves anything, the deletion is due for another. */
 export const purge = (type: Type, before: State, deletion: Deletion, nowMs: number, call: Call): State => {
   const { actor, generation = 0, isCleared = false, sinceMs } = deletion
-  const { layout } = type
   if (!isReplayed(call) && !isCleared) checkTables(call)
-  const step = new Step(deletion.layout === layout ? deletion : {}, call)
+  const step = new Step(deletion, call)
   const state = isCleared ? before : withoutOld(type, before, deletion, step, call)
   const cleared = !step.portion.isFull && { isCleared: true } as const
   const deletions = step.clear("system.marks", state.system.deletions, [actor], () => true)
@@ -110,7 +108,7 @@ export const purge = (type: Type, before: State, deletion: Deletion, nowMs: numb
   const dueMs = Deletions.find(deletions, actor)?.dueMs === nowMs ? nowMs - 1 : nowMs
   const after = Object.fromEntries(step.after)
   const progress = !isReplayed(call) &&
-    { generation, layout, after, ...sinceMs !== undefined && { sinceMs }, ...cleared }
+    { generation, after, ...sinceMs !== undefined && { sinceMs }, ...cleared }
   return withSystem(state, { deletions: Table.set(deletions, { actor, dueMs, ...progress }) })
 }
 
@@ -120,5 +118,5 @@ export const beginPurge = (type: Type, state: State, key: ActorKey, nowMs: numbe
   const actor = type.contract.keys.textOf(key)
   const earlier = Deletions.find(state.system.deletions, actor)
   const generation = earlier === undefined ? 0 : (earlier.generation ?? 0) + 1
-  return purge(type, state, { actor, dueMs: nowMs, sinceMs: nowMs, generation, layout: type.layout }, nowMs, call)
+  return purge(type, state, { actor, dueMs: nowMs, sinceMs: nowMs, generation }, nowMs, call)
 }
