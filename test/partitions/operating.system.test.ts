@@ -75,6 +75,28 @@ scenario("partitions that have all moved say how to find each other, and then do
   expect(yield* zero.purse(fourth).Balance()).toBe(5)
 })
 
+scenario("partitions that have all moved find each other, although they cannot serve a type", function* () {
+  const before = yield* startTwo
+  yield* Effect.forEach([first, fourth], (key) => before[0].purse(key).Add({ amount: 5 }))
+  yield* Effect.forEach(before, ({ stop }) => stop)
+  const services = [purses(contractWith((key) => key.trim()))]
+  const zero = yield* start("zero", { directory: before[0].directory, disk: "existing" }, services)
+  const one = yield* start("one", { directory: before[1].directory, disk: "existing", partition: 1 }, services)
+  expect(yield* resume([zero, one])).toMatchObject({
+    code: 0,
+    out: expect.stringContaining("cannot serve all its actors"),
+  })
+})
+
+scenario("resume names a live partition that cannot compare its messages with a restored one", function* () {
+  const [[zero, one], set] = [yield* startTwo, `${temporaryDirectory()}/set`]
+  yield* Effect.forEach([first, fourth], (key) => zero.purse(key).Add({ amount: 5 }))
+  yield* succeed("backup", set, ...zero.flags)
+  yield* Effect.all([zero.stop, one.stop, zero.startAgain([purses(contractWith((key) => key.trim()))])])
+  expect((yield* resume([zero, yield* restore(set, 1)], "--accept-loss")).err)
+    .toMatch(/nothing was resumed, because partition 0 cannot serve "Purse".*start its nodes with a version that can/s)
+})
+
 scenario("a backup during a split that is stuck restores the partitions from before it", function* () {
   const [[zero, one], set] = [yield* startTwo, `${temporaryDirectory()}/set`]
   const spare = yield* start("two", { partition: 2, secret: "y".repeat(32) })

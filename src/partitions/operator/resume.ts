@@ -5,7 +5,7 @@
  */
 import { Array as Arr, Clock, Effect } from "effect"
 import { counted } from "../../internal/counted.ts"
-import { buckets, contains, ownerOf, rangeAt } from "../../model/Partition.ts"
+import { buckets, contains, ownerOf, type Range, rangeAt } from "../../model/Partition.ts"
 import { hasCode } from "../../replicated/client/errors.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import type { ReplicatedClientService as Client } from "../../replicated/client/ReplicatedClientService.ts"
@@ -180,6 +180,17 @@ export const faultsOf = (sent: ReadonlyArray<Sent>, received: ReadonlyArray<Coun
 /** How many buckets of receivers one query covers. */
 const bucketsAtOnce = 4
 
+const countersAt = ({ ask, number }: Met, actor: string, range: Range) =>
+  Effect.catchIf(
+    Effect.flatMap(ask(contractOf(actor).client), (client) => client["~letters.Counters"](range)),
+    (error) => hasCode(error, "CannotServe"),
+    ({ message }) =>
+      refuse(
+        `partition ${number} cannot serve "${actor}", whose messages may be out of step: start its nodes with a version ` +
+          `that can, and run this command again (${message})`,
+      ),
+  )
+
 /** The faults of one type of actor. Between two partitions that serve, the counters move and need no check. */
 const compare = Effect.fnUntraced(function* (actor: string, all: ReadonlyArray<Met>) {
   const ranges = Arr.makeBy(
@@ -188,7 +199,7 @@ const compare = Effect.fnUntraced(function* (actor: string, all: ReadonlyArray<M
   )
   const pages = yield* Effect.forEach(
     Arr.cartesian(ranges, all.filter(({ actors }) => actors.includes(actor))),
-    ([range, { ask }]) => Effect.flatMap(ask(contractOf(actor).client), (client) => client["~letters.Counters"](range)),
+    ([range, one]) => countersAt(one, actor, range),
     { concurrency: 16 },
   )
   const isRestored = (bucket: number) => all.some((one) => one.mode === "restored" && contains(one, bucket))
@@ -230,7 +241,7 @@ export const resume = Effect.fnUntraced(function* (clients: ReadonlyArray<Client
   const restored = all.filter(({ mode }) => mode === "restored")
   yield* checkKeys(all)
   const [alone] = yield* Effect.filter(restored, (one) => isAlone(one, all))
-  const actors = new Set(all.flatMap(({ actors }) => actors))
+  const actors = new Set(restored.length === 0 ? [] : all.flatMap(({ actors }) => actors))
   const faults = (yield* Effect.forEach(actors, (actor) => compare(actor, all))).flat()
   const sumOf = (kind: "lost" | "repeated") => faults.reduce((sum, fault) => sum + fault[kind], 0)
   const loss = { lost: sumOf("lost"), repeated: sumOf("repeated") }
