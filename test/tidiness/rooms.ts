@@ -53,7 +53,7 @@ const room = (
 export const rooms: ReadonlyArray<Room> = [
   room("pure helpers", [], {
     files:
-      /^src\/internal\/(bindMetric|codeOf|compiled|counted|cut|escape|functionText|InFlight|IntervalTree|invariant|knobs|lazy|memoize|messageOf|options|private\/effect|Recent|redacted|Rows|TaggedError|trimmed|unlessReadOnly|unshared|utf8|variables)\.ts$/,
+      /^src\/internal\/(bindMetric|codeOf|compiled|counted|cut|escape|functionText|InFlight|IntervalTree|invariant|knobs|lazy|memoize|messageOf|options|private\/effect|Recent|redacted|RoundRobin|Rows|TaggedError|trimmed|unlessReadOnly|unshared|utf8|variables)\.ts$/,
     pure: true,
   }),
   room("modules of Node", [], {

@@ -112,7 +112,7 @@ const presentIn = (ast: SchemaAST.AST): ReadonlyArray<SchemaAST.AST> =>
     ? []
     : [ast]
 
-/** Those of Effect's Schemas that people try as keys. */
+/** The names of Effect's Schemas for objects that people try as keys. */
 const ofObjects = /^effect\/schema\/(Date|DateTimeUtc|DateTimeZoned|Duration|BigDecimal|Option|URL)$/
 
 const isNoKey = (ast: SchemaAST.AST): boolean =>

@@ -346,6 +346,12 @@ const clientsOf = Effect.fnUntraced(
   },
 )
 
+/** Sets an entry, and makes it the last one of its map. */
+const setLast = <K, V>(map: Map<K, V>, key: K, value: V): void => {
+  map.delete(key)
+  map.set(key, value)
+}
+
 const startCluster = Effect.fnUntraced(function* (
   cluster: string,
   given: OneCluster,
@@ -360,7 +366,7 @@ const startCluster = Effect.fnUntraced(function* (
   const nodes = names.map((name) => NodeId.make(name))
   let failure: Server.ServerFailed | undefined
   const deployed = new Map<NodeId, Services>()
-  let latest = services
+  const latest = () => [...deployed.values()].at(-1) ?? services
   const agreement = new Agreement()
   // Its reference machine runs the first version of the services.
   const referencesNow = () =>
@@ -398,8 +404,7 @@ const startCluster = Effect.fnUntraced(function* (
     deploy: Effect.fnUntraced(function* (services: Services, chosen: Names = names) {
       const targets = new Set(chosen.map((name) => NodeId.make(name)))
       yield* Effect.forEach(targets, site.crash)
-      for (const node of targets) deployed.set(node, services)
-      latest = services
+      for (const node of targets) setLast(deployed, node, services)
       yield* Effect.forEach(targets, restart, { concurrency: "unbounded" })
     }),
     partition: (...groups) =>
@@ -408,12 +413,12 @@ const startCluster = Effect.fnUntraced(function* (
     heal: Effect.map(site.heal, () => links.heal(cluster)),
     fetch: (node, path, init) =>
       site.on(NodeId.make(node))(Effect.suspend(() => answer(new Request(new URL(path, `http://${node}`), init)))),
-    split: Effect.suspend(() => split(cluster, { ...given, services: latest })),
+    split: Effect.suspend(() => split(cluster, { ...given, services: latest() })),
     skip: (duration) => skip(links, duration),
     jobs: (job) =>
       workers === "real"
         ? Effect.die(new Error(takenByWorkers))
-        : Effect.suspend(() => Effect.provideContext(jobsIn(latest, job), clients)),
+        : Effect.suspend(() => Effect.provideContext(jobsIn(latest(), job), clients)),
     other,
   }))
 })
