@@ -180,15 +180,16 @@ export const faultsOf = (sent: ReadonlyArray<Sent>, received: ReadonlyArray<Coun
 /** How many buckets of receivers one query covers. */
 const bucketsAtOnce = 4
 
-const countersAt = ({ ask, number }: Met, actor: string, range: Range) =>
-  Effect.catchIf(
-    Effect.flatMap(ask(contractOf(actor).client), (client) => client["~letters.Counters"](range)),
-    (error) => hasCode(error, "CannotServe"),
-    ({ message }) =>
-      refuse(
-        `partition ${number} cannot serve "${actor}", whose messages may be out of step: start its nodes with a version ` +
-          `that can, and run this command again (${message})`,
-      ),
+const cannotCompare = ({ number }: Met, actor: string, why: string): PartitionRefused =>
+  refuse(
+    `partition ${number} cannot serve "${actor}", whose messages may be out of step: start its nodes with a version ` +
+      `that can, and run this command again (${why})`,
+  )
+
+const countersAt = (one: Met, actor: string, range: Range) =>
+  Effect.mapError(
+    Effect.flatMap(one.ask(contractOf(actor).client), (client) => client["~letters.Counters"](range)),
+    (error) => hasCode(error, "CannotServe") ? cannotCompare(one, actor, error.message) : error,
   )
 
 /** The faults of one type of actor. Between two partitions that serve, the counters move and need no check. */
