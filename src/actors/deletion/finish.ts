@@ -34,7 +34,7 @@ const tableAt = (stored: Stored, path: Path): Rows => {
   return isRows(rows, "Table") ? rows : violated(`a type with a deleted actor lacks ${path.join(".")}`)
 }
 
-/** The deletions under way. The key of a mark has several parts. */
+/** The deletions under way. Their keys are strings, while those of marks are tuples. */
 const deletionsIn = (stored: Stored): ReadonlyArray<Deletion> => {
   const rows = partAt(stored, deletionsPath)
   if (!isRows(rows, "Table")) return []
@@ -97,6 +97,6 @@ const withoutPurges = (stored: Stored, keys: ActorKeys, onRead: OnRead): Stored 
 /** Makes each step of the state end the purges first. */
 export const afterPurges = (steps: ReadonlyArray<Migration>, keys: ActorKeys): ReadonlyArray<Migration> => {
   const prepare: Prepared["prepare"] = (stored, onRead) => withoutPurges(stored, keys, onRead)
-  // The service refuses what is no step, and says why.
+  // Anything that is not a step stays as it is, so that the service can refuse it with a clear error.
   return steps.map((step) => Predicate.isObject(step) && step.table === undefined ? { ...step, prepare } : step)
 }

@@ -24,12 +24,12 @@ const probeMs = 25
 const sliceMs = 20
 const restMs = 1
 
-/** A call passes through a node several times. So the rest after a long slice has time for all of those. */
+/** A call needs its node several times, so the rest after a long slice must leave time for all of them. */
 const restMsAfter = (usedMs: number): number => Math.min(usedMs / 8, 25)
 
 type After = (ms: number, task: () => void) => void
 
-/** A heavy attempt has used up a slice by itself. A light one has only come after others. */
+/** A heavy attempt has used up a slice by itself. A light one waits only because others have used it up. */
 type Weight = "light" | "heavy"
 
 interface Waiter {

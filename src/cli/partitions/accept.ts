@@ -63,7 +63,7 @@ const check = Effect.fnUntraced(function* (access: ClusterAccess, partition: Par
   )
 }, Effect.scoped)
 
-/** Leaves out the types whose key nothing binds in any partition. Those change it by themselves. */
+/** Leaves out the types that have no data in any partition. They can change their key without an operator. */
 const ofBoundTypes = <A extends Checked & { readonly service: string }>(all: ReadonlyArray<A>): ReadonlyArray<A> => {
   const bound = all.filter(({ isUnbound, replacement }) => replacement !== undefined && !isUnbound)
   return all.filter(({ isUnbound, service }) => !isUnbound || bound.some((one) => one.service === service))

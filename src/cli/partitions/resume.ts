@@ -41,9 +41,7 @@ const connectToOne = Effect.fnUntraced(function* (access: Cluster.ClusterAccess)
 
 const notesOn = (ended: ReadonlyArray<string>): ReadonlyArray<string> =>
   ended.length === 0 ? [] : [
-    `Ended ${counted(ended.length, "transaction")} that the restore had cut, as the restored data says: ${
-      ended.join(", ")
-    }`,
+    `Ended ${counted(ended.length, "transaction")} that the restore had interrupted: ${ended.join(", ")}`,
   ]
 
 /** Takes the access to each partition. */

@@ -72,7 +72,7 @@ export class Router implements ClientPartitions {
   private readonly connecting = Semaphore.makeUnsafe(1)
   private readonly connect: Connect
   private readonly scope: Scope.Scope
-  /** The context of the client. Its lasting fibers must not inherit a caller's, whose transaction would wait for them. */
+  /** The client's own context, for its background fibers. In a caller's context, that caller's transaction would wait for them. */
   private readonly context: Context.Context<never>
 
   constructor(home: Client, connect: Connect, scope: Scope.Scope, context: Context.Context<never>) {

@@ -26,7 +26,7 @@ export interface Checked {
   readonly acceptable?: { readonly fingerprint: string; readonly strays: number } | undefined
   /** Present if that is another partition key than the noted ones. */
   readonly replacement?: Pick<Identity, "source" | "fingerprint"> | undefined
-  /** Whether nothing in this partition depends on the noted key so far. Then the other one may serve unasked. */
+  /** Whether nothing in this partition depends on the noted key so far. If so, the new key needs no operator. */
   readonly isUnbound?: true
   /** Describes the rows that an earlier release has put here by the order of a key's fields. */
   readonly strays: ReadonlyArray<string>
@@ -72,7 +72,7 @@ const inWords = ({ movedKey, why }: Misplacement): string =>
   movedKey === undefined ? why : `${why}. This version gives another result for the key ${movedKey}. ` +
     "That counts even if no such actor is stored, because nodes with the earlier version may still create it"
 
-/** An operator can accept its key ahead of time, since the earlier version may yet create an actor here. */
+/** The result for a type without data here. An operator can still accept its key, since the earlier version may yet create an actor. */
 const unbound = (service: Compiled, samples: Samples): Checked => {
   const { placement } = service
   const isAcceptable = misplacementOf(service, samples)?.isAcceptable && !sampleOf(service, samples)?.isTentative

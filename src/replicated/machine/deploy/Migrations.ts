@@ -22,7 +22,7 @@ import { fieldsChangedBy, problemWithReversal, remainderWithout, shareFields, wi
 
 type Convert = (stored: Stored) => Stored
 
-/** A step of the state, for which the library behind a service first brings its own data into order. */
+/** A step of the state with work that must come first. Actors use it to end their purges. */
 export interface Prepared extends Migration {
   /** It calls `onRead` with each row that it reads. */
   readonly prepare: (stored: Stored, onRead: (row: Row) => void) => Stored
